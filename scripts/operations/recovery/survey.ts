@@ -16,7 +16,7 @@ import { intactVoters, isAlone, type Leader, type Position, type Survey, type Su
 import { isUnanswered } from '../../access/docker-errors.js';
 
 // `psql` includes the time that docker needs to start a process in the container
-const deadlines = { psql: 10_000, state: 5_000, position: 60_000, election: 30_000, promotion: 60_000 };
+const deadlines = { psql: 10_000, server: 60_000, election: 30_000, promotion: 60_000 };
 
 const schema = z.object({
   data: z.enum(['whole', 'incomplete', 'doubtful', 'none']),
@@ -90,8 +90,8 @@ async function surveyOne({ docker, prefix }: Live, node: NodeView, volumes: read
   const surveyed = { id, name, container, status, volume };
   if (status !== 'running') return { ...surveyed, found: undefined };
   const [answer, outcome] = await Promise.all([
-    askState(docker, container, deadlines.state),
-    docker.exec(container, ['pgraft-node', 'position'], { deadline: deadlines.position }),
+    askState(docker, container, deadlines.server),
+    docker.exec(container, ['pgraft-node', 'position'], { deadline: deadlines.server }),
   ]);
   const position = outcome.ok ? readPosition(outcome.stdout) : undefined;
   const found = answer.asked && position !== undefined ? { state: answer.state, position } : undefined;
