@@ -66,7 +66,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'cluster/role-sessions',
     ],
   },
-  access: { long: ['cluster/access'] },
+  access: { long: ['cluster/access', 'hosts/access'] },
   'move-in': { long: ['cluster/move-in', 'extension/restore/one-database'] },
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
@@ -97,7 +97,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   wal: { long: inside('faults', 'archive-faults archive-promotions cut-record damaged-wal stalls way-back') },
   disk: { long: ['faults/disk'] },
   hangs: { long: ['faults/hung-processes'] },
-  hosts: { long: inside('hosts', 'encryption move operate returned rig roles upgrade') },
+  hosts: { long: inside('hosts', 'encryption move operate restore-database returned rig roles upgrade') },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },
   'broken-links': { long: ['faults/broken-links'] },

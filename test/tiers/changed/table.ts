@@ -107,7 +107,7 @@ export const table: readonly Row[] = [
   ),
   feature(
     ['scripts/operations/backups/*', 'scripts/commands/backup*.ts', 'scripts/commands/restore.ts'],
-    'cluster/backups cluster/disaster cluster/last-wal cluster/lost-archive cluster/move-in/and-back cluster/recipients cluster/restore-database cluster/steps faults/backups hosts/move',
+    'cluster/backups cluster/disaster cluster/last-wal cluster/lost-archive cluster/move-in/and-back cluster/recipients cluster/restore-database cluster/steps faults/backups hosts/move hosts/restore-database',
   ),
   {
     paths: [
