@@ -103,6 +103,8 @@ describe('three servers without a declared limit', () => {
     expect(await connections.fill(urlOf(primary))).toContain('the last replication connection is kept for the servers');
     docker(['start', standby.hostname]);
     await site.settle();
+    expect(primary.log()).not.toContain('the servers need its sender');
+    expect(connections.count).toBe(18);
   });
 
   it('clone a standby while consumers have all slots and all senders', async () => {

@@ -7,6 +7,7 @@
 #include <signal.h>
 
 #include "catalog/objectaccess.h"
+#include "common/string.h"
 #include "libpq/auth.h"
 #include "libpq/libpq.h"
 #include "libpq/protocol.h"
@@ -28,6 +29,9 @@
 /* How long a member's login waits for the consumer that it has ended, and how often it checks. */
 #define YIELD_TIMEOUT_MS 1000
 #define YIELD_POLL_MS	 10
+
+/* The end of the application_name of a clone (node/primary.sh). */
+#define CLONE_SUFFIX "_clone"
 
 typedef struct Senders
 {
@@ -157,14 +161,25 @@ admit_consumer(const Senders *senders)
 				errhint("Stop a consumer, or declare the cluster's setting maxConsumers."));
 }
 
-/* A clone's second connection follows at once, and other members may be waiting. */
+/* After this login of a server: a clone opens a second connection at once, and each other member needs one. */
+static bool
+servers_need_more(const Senders *senders, const Port *port)
+{
+	PgraftRaftStatus raft;
+
+	if (!am_db_walsender && port->application_name != NULL && pg_str_endswith(port->application_name, CLONE_SUFFIX))
+		return true;
+	pgraft_copy_raft(&raft);
+	return senders->own != raft.n_peers - 1;
+}
+
 static void
-keep_sender_free(const Senders *senders)
+keep_sender_free(const Senders *senders, const Port *port)
 {
 	const int64_t deadline = pgraft_now_ms() + YIELD_TIMEOUT_MS;
 	const pid_t pid = senders->youngest == NULL ? 0 : senders->youngest->pid;
 
-	if (senders->used < max_wal_senders || pid == 0)
+	if (senders->used < max_wal_senders || pid == 0 || !servers_need_more(senders, port))
 		return;
 	ereport(LOG, errmsg("pgraft: ending the replication connection of process %d: the servers need its sender", pid),
 			errhint("Declare the cluster's setting maxConsumers."));
@@ -190,7 +205,7 @@ check_login(Port *port, int status)
 	senders = count_senders(own_role);
 	if (MyProc->roleId == own_role)
 	{
-		keep_sender_free(&senders);
+		keep_sender_free(&senders, port);
 		return;
 	}
 	admit_consumer(&senders);
