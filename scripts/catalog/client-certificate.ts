@@ -2,18 +2,8 @@
  * The client certificate of a role, and the CA that signs only that one. Both keys are derived from the secret that the
  * role has in place of a password, so nothing is stored, and a new secret withdraws the CA (decision 0041). Pure.
  */
-import {
-  createECDH,
-  createHash,
-  createHmac,
-  createPrivateKey,
-  createPublicKey,
-  sign,
-  X509Certificate,
-  type KeyObject,
-} from 'node:crypto';
+import { createECDH, createHash, createHmac, KeyObject, webcrypto } from 'node:crypto';
 import { certificatesIn } from '../../cluster/certificates.js';
-import { der, objectIdentifier, sequence, tags } from '../lib/der.js';
 
 /** PEM. */
 export interface ClientIdentity {
@@ -22,66 +12,55 @@ export interface ClientIdentity {
 }
 
 /** The CA's certificate, in PEM. @param verifier that of `secret` */
-export function clientAuthority(secret: string, verifier: string): string {
-  const authority = authorityOf(secret);
-  return issue({ ...authority, serial: serialOf(verifier) }, authority, [
-    extension(ids.basicConstraints, sequence(yes, der(tags.integer, [0])), { isCritical: true }),
-    extension(ids.keyUsage, usages.keyCertSign, { isCritical: true }),
+export async function clientAuthority(secret: string, verifier: string): Promise<string> {
+  const authority = await authorityOf(secret);
+  return issue({ ...authority, serial: serialOf(verifier) }, authority, (x509) => [
+    new x509.BasicConstraintsExtension(true, 0, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
   ]);
 }
 
 /** The CA among `authorities` that belongs to `verifier`. Finding it takes no secret. */
 export function findAuthority(authorities: string | undefined, verifier: string): string | undefined {
-  const serial = serialOf(verifier).toString('hex').toUpperCase();
+  const serial = serialOf(verifier);
   return certificatesIn(authorities ?? '')
     .find(({ serialNumber }) => serialNumber === serial)
     ?.toString();
 }
 
 /** PostgreSQL compares the common name with the role's. */
-export function clientIdentity(role: string, secret: string): ClientIdentity {
-  const client = { ...keysOf(secret, 'client'), name: nameOf(role), serial: Buffer.from([1]) };
-  const certificate = issue(client, authorityOf(secret), [
-    extension(ids.basicConstraints, sequence(), { isCritical: true }),
-    extension(ids.keyUsage, usages.digitalSignature, { isCritical: true }),
-    extension(ids.extendedKeyUsage, sequence(objectIdentifier(ids.clientAuth))),
+export async function clientIdentity(role: string, secret: string): Promise<ClientIdentity> {
+  const client = { ...(await keysOf(secret, 'client')), name: role, serial: '01' };
+  const certificate = await issue(client, await authorityOf(secret), (x509) => [
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+    new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth]),
   ]);
-  return { certificate, key: client.key.export({ type: 'pkcs8', format: 'pem' }).toString() };
+  return { certificate, key: KeyObject.from(client.key).export({ type: 'pkcs8', format: 'pem' }).toString() };
 }
-
-/** RFC 5280 and RFC 5758. */
-const ids = {
-  commonName: '2.5.4.3',
-  subjectKeyIdentifier: '2.5.29.14',
-  keyUsage: '2.5.29.15',
-  basicConstraints: '2.5.29.19',
-  authorityKeyIdentifier: '2.5.29.35',
-  extendedKeyUsage: '2.5.29.37',
-  clientAuth: '1.3.6.1.5.5.7.3.2',
-  ecdsaWithSha256: '1.2.840.10045.4.3.2',
-} as const;
-
-const yes = der(tags.boolean, [0xff]);
-const usages = { digitalSignature: der(tags.bits, [7, 0x80]), keyCertSign: der(tags.bits, [2, 0x04]) };
 
 /** The end is RFC 5280's word for none. Nothing would renew a certificate in time, and a password has no end either. */
-const validity = sequence(der(tags.utcTime, '000101000000Z'), der(tags.generalizedTime, '99991231235959Z'));
+const validity = { notBefore: new Date('2000-01-01T00:00:00Z'), notAfter: new Date('9999-12-31T23:59:59Z') };
+
+const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
 interface Party {
-  readonly name: Buffer;
-  readonly key: KeyObject;
-  readonly publicKey: Buffer;
-  readonly keyId: Buffer;
+  /** The common name. */
+  readonly name: string;
+  readonly key: webcrypto.CryptoKey;
+  readonly publicKey: webcrypto.CryptoKey;
+  /** Hexadecimal. */
+  readonly keyId: string;
 }
 
-/** A server tells the names of its CAs to every client, so this one does not have the role's. */
-function authorityOf(secret: string): Party {
-  const keys = keysOf(secret, 'authority');
-  return { ...keys, name: nameOf(`pgraft client CA ${keys.keyId.toString('hex')}`) };
+/** A server sends the names of its CAs to every client, so this one does not have the role's. */
+async function authorityOf(secret: string): Promise<Party> {
+  const keys = await keysOf(secret, 'authority');
+  return { ...keys, name: `pgraft client CA ${keys.keyId}` };
 }
 
 /** Every issued certificate depends on this exact formula. */
-function keysOf(secret: string, use: 'authority' | 'client'): Omit<Party, 'name'> {
+async function keysOf(secret: string, use: 'authority' | 'client'): Promise<Omit<Party, 'name'>> {
   const scalar = createHmac('sha256', secret).update(`pgraft-cluster ${use} key`).digest();
   // below the order of the curve
   scalar.writeUInt8(scalar.readUInt8(0) & 0x7f, 0);
@@ -89,47 +68,50 @@ function keysOf(secret: string, use: 'authority' | 'client'): Omit<Party, 'name'
   curve.setPrivateKey(scalar);
   const point = curve.getPublicKey();
   const [x, y] = [point.subarray(1, 33).toString('base64url'), point.subarray(33).toString('base64url')];
-  const key = createPrivateKey({
-    format: 'jwk',
-    key: { kty: 'EC', crv: 'P-256', d: scalar.toString('base64url'), x, y },
+  const open = { kty: 'EC', crv: 'P-256', x, y };
+  return {
+    key: await webcrypto.subtle.importKey('jwk', { ...open, d: scalar.toString('base64url') }, algorithm, true, [
+      'sign',
+    ]),
+    publicKey: await webcrypto.subtle.importKey('jwk', open, algorithm, true, ['verify']),
+    keyId: createHash('sha256').update(point).digest('hex').slice(0, 32),
+  };
+}
+
+/** Hexadecimal, as Node.js prints it. The first byte keeps it positive. */
+function serialOf(verifier: string): string {
+  return `01${createHash('sha256').update(verifier).digest('hex').slice(0, 32).toUpperCase()}`;
+}
+
+/** On demand: few commands need it. It fails to load without the polyfill. */
+async function loadX509() {
+  await import('reflect-metadata');
+  return import('@peculiar/x509');
+}
+
+type X509 = Awaited<ReturnType<typeof loadX509>>;
+
+async function issue(
+  subject: Party & { readonly serial: string },
+  issuer: Party,
+  extensionsOf: (x509: X509) => InstanceType<X509['Extension']>[],
+): Promise<string> {
+  const x509 = await loadX509();
+  // as a plain string, a name with # or a backslash would be read as an escape
+  const nameOf = ({ name }: Party) => new x509.Name([{ CN: [{ utf8String: name }] }]);
+  const certificate = await x509.X509CertificateGenerator.create({
+    ...validity,
+    serialNumber: subject.serial,
+    subject: nameOf(subject),
+    issuer: nameOf(issuer),
+    publicKey: subject.publicKey,
+    signingKey: issuer.key,
+    signingAlgorithm: algorithm,
+    extensions: [
+      ...extensionsOf(x509),
+      new x509.SubjectKeyIdentifierExtension(subject.keyId),
+      new x509.AuthorityKeyIdentifierExtension(issuer.keyId),
+    ],
   });
-  const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' });
-  return { key, publicKey, keyId: createHash('sha256').update(point).digest().subarray(0, 16) };
-}
-
-/** The first byte keeps it positive. */
-function serialOf(verifier: string): Buffer {
-  return Buffer.from([1, ...createHash('sha256').update(verifier).digest().subarray(0, 16)]);
-}
-
-function nameOf(commonName: string): Buffer {
-  return sequence(der(tags.set, sequence(objectIdentifier(ids.commonName), der(tags.utf8, commonName))));
-}
-
-function extension(id: string, value: Buffer, { isCritical = false } = {}): Buffer {
-  return sequence(objectIdentifier(id), ...(isCritical ? [yes] : []), der(tags.octets, value));
-}
-
-function issue(subject: Party & { readonly serial: Buffer }, issuer: Party, extensions: readonly Buffer[]): string {
-  const algorithm = sequence(objectIdentifier(ids.ecdsaWithSha256));
-  const version3 = der(tags.explicit, der(tags.integer, [2]));
-  const serial = der(tags.integer, subject.serial);
-  const all = sequence(
-    ...extensions,
-    extension(ids.subjectKeyIdentifier, der(tags.octets, subject.keyId)),
-    extension(ids.authorityKeyIdentifier, sequence(der(tags.implicit, issuer.keyId))),
-  );
-  const body = sequence(
-    version3,
-    serial,
-    algorithm,
-    issuer.name,
-    validity,
-    subject.name,
-    subject.publicKey,
-    der(tags.explicit + 3, all),
-  );
-  return new X509Certificate(
-    sequence(body, algorithm, der(tags.bits, [0], sign('sha256', body, issuer.key))),
-  ).toString();
+  return `${certificate.toString('pem')}\n`;
 }

@@ -144,7 +144,7 @@ async function roleLogin(wanted: Wanted, live: Live, authority: string | undefin
   if (isFromStandby)
     console.error('no server accepts writes: this URL is from a standby, which may lack a recent rotation');
   if (hasCertificate === true) {
-    const certificateDirectory = certificateForClient(password, wanted, { prefix: live.prefix, authority });
+    const certificateDirectory = await certificateForClient(password, wanted, { prefix: live.prefix, authority });
     return { role, database, password: undefined, certificateDirectory };
   }
   if (password === undefined && role !== 'app') console.error(`this URL has no password: ${unknownRolePassword(role)}`);
@@ -152,11 +152,11 @@ async function roleLogin(wanted: Wanted, live: Live, authority: string | undefin
 }
 
 /** The directory in which the client finds its certificate. Writes this machine's copy, unless a volume has it. */
-function certificateForClient(
+async function certificateForClient(
   secret: string | undefined,
   { role, driver, pooled, inside, ca }: Wanted,
   { prefix, authority }: { readonly prefix: string; readonly authority: string | undefined },
-): string {
+): Promise<string> {
   const refusal = (rest: string) => new UserError(`role ${shownName(role)} logs in by a client certificate, ${rest}`);
   if (pooled) throw refusal('which a pool cannot pass on to PostgreSQL; use --session, or leave out --pooler');
   if (authority === undefined) throw refusal(`and cluster ${prefix} has no TLS; set tls to true, and deploy`);
@@ -167,7 +167,8 @@ function certificateForClient(
     throw refusal(
       'which no URL of prisma can name; give its adapter that of --driver node-postgres, and migrate as a role with a password',
     );
-  const own = inside && ca === undefined ? undefined : writeClientFiles(prefix, role, clientIdentity(role, secret));
+  const own =
+    inside && ca === undefined ? undefined : writeClientFiles(prefix, role, await clientIdentity(role, secret));
   const directory = ca === undefined ? (own ?? credentialsDirectory) : dirname(ca);
   if (ca !== undefined)
     console.error(`copy the files in ${own} to ${directory}; only the client's user may read the key`);

@@ -118,7 +118,7 @@ it("lets nobody in without it: with none, another role's, or one of another CA o
   const request = 'req -x509 -newkey rsa:2048 -noenc -subj /CN=billing -CA ca -keyout key -out crt';
   expect(await run('openssl', request.split(' '), { cwd: directory })).toMatchObject({ status: 0 });
   const [certificate = '', key = ''] = ['crt', 'key'].map((name) => readFileSync(join(directory, name), 'utf8'));
-  const others = [await identityOf(odd), clientIdentity('billing', 'another'), { certificate, key }];
+  const others = [await identityOf(odd), await clientIdentity('billing', 'another'), { certificate, key }];
   for (const proof of [{}, { isPlain: true }, ...others]) expect(await waysIn('billing', proof)).toEqual([]);
 });
 

@@ -58,7 +58,7 @@ export async function acceptCertificates(
       live,
       query,
     );
-    const newAuthority = (role: string, verifier: string) => {
+    const newAuthority = async (role: string, verifier: string) => {
       const password = logins.get(role)?.password;
       if (isCertificateSecret(password)) {
         issued.push({ role, password });
@@ -68,9 +68,10 @@ export async function acceptCertificates(
       report.note(`warning: role ${shownName(role)} cannot log in, because its certificate is not known here; ${fix}`);
       return '';
     };
-    const all = rows
-      .map(({ role, verifier }) => findAuthority(former, verifier) ?? newAuthority(role, verifier))
-      .join('');
+    const authorities = await Promise.all(
+      rows.map(async ({ role, verifier }) => findAuthority(former, verifier) ?? newAuthority(role, verifier)),
+    );
+    const all = authorities.join('');
     return { ...policy, ...(all !== '' && { clientAuthority: all }) };
   };
   await changeAccess(live, update, options);

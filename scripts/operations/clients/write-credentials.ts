@@ -83,7 +83,7 @@ export async function writeLogins(cluster: HookCluster, logins: readonly VolumeL
   const policy = poolers && logins.some(({ role }) => role !== 'app') ? await readAccess(prefix, docker) : noRules;
   const { engines } = activeEngines(docker);
   for (const { volume, uid, ...login } of logins) {
-    const identity = isCertificateSecret(login.password) ? clientIdentity(login.role, login.password) : undefined;
+    const identity = isCertificateSecret(login.password) ? await clientIdentity(login.role, login.password) : undefined;
     const target = {
       ...login,
       ...(identity && { password: undefined, certificateDirectory: credentialsDirectory }),
@@ -155,7 +155,7 @@ export async function updateRolePassword(
       if (image === undefined)
         throw new UserError(`no server runs beside volume ${volume}, whose image could write it`);
       if (isCertificateSecret(password))
-        await writeFiles(filesOf(clientIdentity(role, password)), { volume, image }, engine);
+        await writeFiles(filesOf(await clientIdentity(role, password)), { volume, image }, engine);
       else await runWriter(replacePassword, `${password}\n`, { volume, image }, engine);
     }
     return volumes;

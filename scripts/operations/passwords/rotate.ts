@@ -72,7 +72,7 @@ export async function rotatePassword(
   } catch (error) {
     throw unfinished('a credentials volume may have the former one', error);
   }
-  if (isCertificate) updateClientFiles(prefix, role, clientIdentity(role, password));
+  if (isCertificate) updateClientFiles(prefix, role, await clientIdentity(role, password));
   if (accepted?.status === 'rejected')
     throw unfinished('a server may accept the former one in its place', accepted.reason);
   if (!isStored) return { ...clients, volumes, isCertificate };

@@ -180,12 +180,14 @@ describe('a server', () => {
 describe('a client certificate', () => {
   const certified = ['cdc', oddNames[1] ?? '', '店🛒', 'one\ntwo'];
   const roles = certified.map((name) => ({ name, clientCertificate: true as const }));
-  const trusting = (all: readonly string[]) =>
-    textOf({ roles, clientAuthority: all.map((secret) => clientAuthority(secret, secret)).join('') });
+  const trusting = async (all: readonly string[]) => {
+    const authorities = await Promise.all(all.map(async (secret) => clientAuthority(secret, secret)));
+    return textOf({ roles, clientAuthority: authorities.join('') });
+  };
 
   /** Whether `role` gets in with the certificate that `holder` has from `secret`. */
-  function getsIn(role: string, secret: string, { holder = role, more = '' } = {}): boolean {
-    const { key, certificate } = clientIdentity(holder, secret);
+  async function getsIn(role: string, secret: string, { holder = role, more = '' } = {}): Promise<boolean> {
+    const { key, certificate } = await clientIdentity(holder, secret);
     server.exec(['sh', '-c', 'umask 077; cat >/tmp/client.pem'], `${key}${certificate}`);
     const options = `host=${loopback} dbname=postgres sslcert=/tmp/client.pem sslkey=/tmp/client.pem ${more}`;
     const login = ['env', `PGUSER=${role}`, 'PGPASSWORD=pw', 'psql', '-XAtw', options, '-c', 'SHOW port'];
@@ -196,22 +198,22 @@ describe('a client certificate', () => {
     server.exec(['pgraft-node', 'tls'], tlsLines(serverCertificate(), 'require', 'allow'));
   });
 
-  it('admits its own role alone, whatever the name, also to replicate', () => {
-    send(trusting(certified));
-    expect(certified.map((role) => getsIn(role, role))).toEqual(certified.map(() => true));
-    expect(getsIn('cdc', 'cdc', { more: 'replication=true' })).toBe(true);
-    expect(getsIn('cdc', '店🛒', { holder: '店🛒' })).toBe(false);
+  it('admits its own role alone, whatever the name, also to replicate', async () => {
+    send(await trusting(certified));
+    for (const role of certified) expect(await getsIn(role, role), role).toBe(true);
+    expect(await getsIn('cdc', 'cdc', { more: 'replication=true' })).toBe(true);
+    expect(await getsIn('cdc', '店🛒', { holder: '店🛒' })).toBe(false);
   });
 
-  it('is refused once its CA is replaced, and is not asked for when there is none', () => {
-    send(trusting(['former']));
-    expect(getsIn('cdc', 'former')).toBe(true);
-    send(trusting(['next']));
-    expect(['former', 'next'].map((secret) => getsIn('cdc', secret))).toEqual([false, true]);
-    const withPassword = () => getsIn('web', 'unrelated', { more: 'sslmode=require' });
-    expect(withPassword()).toBe(false);
-    expect(getsIn('web', 'unrelated', { more: 'sslmode=require sslcertmode=disable' })).toBe(true);
+  it('is refused once its CA is replaced, and is not asked for when there is none', async () => {
+    send(await trusting(['former']));
+    expect(await getsIn('cdc', 'former')).toBe(true);
+    send(await trusting(['next']));
+    expect([await getsIn('cdc', 'former'), await getsIn('cdc', 'next')]).toEqual([false, true]);
+    const withPassword = async () => getsIn('web', 'unrelated', { more: 'sslmode=require' });
+    expect(await withPassword()).toBe(false);
+    expect(await getsIn('web', 'unrelated', { more: 'sslmode=require sslcertmode=disable' })).toBe(true);
     send(textOf({ roles: [] }));
-    expect(withPassword()).toBe(true);
+    expect(await withPassword()).toBe(true);
   });
 });

@@ -6,32 +6,35 @@ import { verifierOf } from '../../../../scripts/lib/verifier.js';
 import { certificateAdviceFor, drivers, driverUrl } from '../../../../scripts/status/driver-urls.js';
 import { oddNames } from '../../../support/declared-roles.js';
 
-function issued(role: string) {
+async function issued(role: string) {
   const { password, verifier } = newPassword('key', role, true);
-  const { certificate, key } = clientIdentity(role, password);
-  const authority = new X509Certificate(clientAuthority(password, verifier));
+  const { certificate, key } = await clientIdentity(role, password);
+  const authority = new X509Certificate(await clientAuthority(password, verifier));
   return { verifier, authority, certificate: new X509Certificate(certificate), key };
 }
 
 describe('a client certificate', () => {
-  it.each(['shop', ...oddNames])('names role %s, fits its key, and is signed by its CA', (role) => {
-    const { authority, certificate, key } = issued(role);
-    expect(certificate.toLegacyObject().subject.CN).toBe(role);
-    expect(certificate.checkPrivateKey(createPrivateKey(key))).toBe(true);
-    expect(certificate.checkIssued(authority) && certificate.verify(authority.publicKey)).toBe(true);
-    expect(authority.verify(authority.publicKey)).toBe(true);
-  });
+  it.each(['shop', '#0c0161', 'a\\2cb+c=d', ...oddNames])(
+    'names role %s, fits its key, and is signed by its CA',
+    async (role) => {
+      const { authority, certificate, key } = await issued(role);
+      expect(certificate.toLegacyObject().subject.CN).toBe(role);
+      expect(certificate.checkPrivateKey(createPrivateKey(key))).toBe(true);
+      expect(certificate.checkIssued(authority) && certificate.verify(authority.publicKey)).toBe(true);
+      expect(authority.verify(authority.publicKey)).toBe(true);
+    },
+  );
 
-  it('can sign nothing, does not expire, and has a CA that does not tell the role', () => {
-    const { authority, certificate, key } = issued('shop');
+  it('can sign nothing, does not expire, and has a CA that does not tell the role', async () => {
+    const { authority, certificate, key } = await issued('shop');
     expect([authority.ca, certificate.ca]).toEqual([true, false]);
     expect(authority.checkPrivateKey(createPrivateKey(key))).toBe(false);
     expect([authority.validTo, certificate.validTo]).toEqual(Array(2).fill('Dec 31 23:59:59 9999 GMT'));
     expect(authority.subject).not.toContain('shop');
   });
 
-  it('is not accepted by the CA of the next one, and its CA is found by the verifier alone', () => {
-    const [former, next] = [issued('shop'), issued('shop')];
+  it('is not accepted by the CA of the next one, and its CA is found by the verifier alone', async () => {
+    const [former, next] = [await issued('shop'), await issued('shop')];
     expect(former.certificate.verify(next.authority.publicKey)).toBe(false);
     const both = `${former.authority.toString()}${next.authority.toString()}`;
     expect(findAuthority(both, next.verifier)).toBe(next.authority.toString());
@@ -39,8 +42,8 @@ describe('a client certificate', () => {
     expect(findAuthority(undefined, next.verifier)).toBeUndefined();
   });
 
-  it('keeps the formula on which issued certificates depend', () => {
-    const { certificate, key } = clientIdentity('shop', 'certificate.secret');
+  it('keeps the formula on which issued certificates depend', async () => {
+    const { certificate, key } = await clientIdentity('shop', 'certificate.secret');
     // from Python's hmac, and OpenSSL
     expect(createPrivateKey(key).export({ format: 'jwk' }).d).toBe('DOCqDPkYoSI5vXN3yzqQmMggCRkFlJlYhDWzsKo1U70');
     expect(new X509Certificate(certificate).issuer).toBe('CN=pgraft client CA 3a31f83dddf9659eaf0fcec9ee28dc71');
