@@ -226,7 +226,7 @@ describe('a deploy that moves the default, and deletes the line of ops', { timeo
     const before = await containerIds();
     project.configure(moved);
     const reviewed = await review();
-    await start();
+    expect((await start()).output).toMatch(/✓ ended .*2 pool clients of shop/);
     const left = await Promise.all(held.map(async (goesOn) => goesOn()));
     expect(left.filter(Boolean)).toEqual(servers.map((server) => `wide ${server}`));
     expect(await containerIds()).toBe(before);

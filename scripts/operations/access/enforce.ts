@@ -31,7 +31,7 @@ async function endRefusedSessions({ policy, origin }: AppliedAccess, live: Live,
   const poolers = poolerAddresses(origin, await answeringObjects(live.prefix, live.docker));
   const choose = (client: Client) => isRefused(policy, client, poolers);
   const { ended, problems } = await endEverywhere(await readPlaces(live, await awaitPrimary(live)), { choose });
-  for (const sessions of describeSessions(ended)) report.note(`ends ${sessions}`);
+  for (const sessions of describeSessions(ended)) report.note(`✓ ended ${sessions}`);
   if (problems.length > 0)
     throw new UserError(`sessions from refused addresses may be left: ${problems.join('; ')}; then deploy again`);
 }
