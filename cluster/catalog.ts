@@ -172,7 +172,7 @@ export function isKeptGroup(role: string): boolean {
   return /^pgraft_kept\d*_/.test(role);
 }
 
-/** Whether members may SET ROLE to `group`. Nobody is to own anything in the name of one through which we give rights. */
+/** Whether members may SET ROLE to `group`. A group through which we give rights must own nothing. */
 export function maySetRole(group: string): boolean {
   return group !== connectGroup && !isKeptGroup(group) && !/^pgraft_(read|write)_/.test(group);
 }

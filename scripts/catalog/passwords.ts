@@ -35,7 +35,7 @@ function derived(key: string, role: string, salt: Buffer): string {
 
 /**
  * @param key the superuser's password
- * @param forCertificate the password is shown to nobody, and is the secret of the role's certificate
+ * @param forCertificate the password is never shown, and is the secret of the role's certificate
  */
 export function newPassword(
   key: string,
