@@ -19,9 +19,11 @@ export type Task =
 
 export function tasksOf(declared: Catalog, existing: Existing, changes: readonly Change[]): Task[] {
   const [before, after] = [groupsBy('set', existing, []), groupsBy('set', existing, changes)];
-  const demoted = declared.roles.filter(({ name }) => {
+  // also the undeclared members of a declared group; a superuser among them can still become any role
+  const demoted = [...existing.roles.values()].filter(({ name, superuser }) => {
+    if (superuser) return declared.roles.some((role) => role.name === name);
     const kept = groupsOf(name, after);
-    return existing.roles.get(name)?.superuser === true || [...groupsOf(name, before)].some((one) => !kept.has(one));
+    return [...groupsOf(name, before)].some((one) => !kept.has(one));
   });
   const tasks = changes.flatMap((change): Task[] => {
     if (change.kind === 'set' || change.kind === 'reset')
@@ -69,13 +71,12 @@ export function groupsBy(
 /** The databases that a role may not connect to. Those of `app` are only declared ones. */
 export type Closed = ReadonlyMap<string, readonly string[]>;
 
-/** Whether `client` could not log in now, or a task ends it. A role that is not declared is left alone. */
+/** Whether `client` could not log in now, or a task ends it. Only a task ends a role that is not declared. */
 export function mustEnd(client: Client, declared: Catalog, closed: Closed, tasks: readonly Task[]): boolean {
   const { role: name, database, isReplication, isPooled = false } = client;
   if (database !== null && closed.get(name)?.includes(database) === true) return true;
   const role = declared.roles.find((one) => one.name === name);
-  if (role === undefined) return false;
-  if (!role.login || (isReplication ? !role.replication : role.connectionLimit === 0)) return true;
+  if (role && (!role.login || (isReplication ? !role.replication : role.connectionLimit === 0))) return true;
   return tasks.some(
     (task) => (task.kind === 'end-clients' || (task.kind === 'end-sessions' && !isPooled)) && task.role === name,
   );

@@ -127,7 +127,7 @@ it.each([
     { roles: { cdc: { readOnly: ['shop'] } } },
     ['cdc shop logical', 'cdc crm', 'cdc postgres physical'],
   ],
-  ["the loss of a group's membership", { roles: { ops: { login: false } } }, ofWeb],
+  ["the loss of a group's membership", { roles: { ops: { login: false } } }, [...ofWeb, 'legacy shop']],
   ['a demotion to a reader', { roles: { web: { readOnly: ['shop'] } } }, ofWeb],
   ['another owner', { databases: { crm: { owner: 'shop' } } }, ['app crm']],
   [
