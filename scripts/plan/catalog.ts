@@ -130,7 +130,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(facts.access?.warnings ?? []),
       ...(runs && existing !== undefined ? certificateWarnings(after, existing) : []),
       ...widenings(now, then),
-      ...(existing === undefined ? [] : definerWarnings(changes, existing)),
+      ...(existing === undefined ? [] : definerWarnings(now, then, existing)),
       ...ownershipWarnings(owned, then),
       ...renameWarnings(planned, existing),
     ],

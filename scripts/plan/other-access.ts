@@ -1,16 +1,19 @@
 /** What roles can do in a database beyond their declaration, because of grants that no deploy takes away. Pure. */
-import { shownName, type Catalog } from '../../cluster/catalog.js';
-import type { Change } from '../catalog/changes.js';
+import { readGroup, shownName, type Catalog } from '../../cluster/catalog.js';
 import type { Existing } from '../catalog/existing.js';
 import { listSome } from './format.js';
+import { rightsOf, type World } from './rights.js';
 
 /** A reader may use every schema, and PostgreSQL lets PUBLIC call every new function. */
-export function definerWarnings(changes: readonly Change[], { contents }: Existing): string[] {
+export function definerWarnings(before: World, after: World, { contents }: Existing): string[] {
   return [...contents].flatMap(([database, { privateDefiners }]) => {
-    const readers = changes.flatMap((change) =>
-      change.kind === 'grant' && change.reads === database ? shownName(change.role) : [],
-    );
-    if (readers.length === 0 || privateDefiners.length === 0) return [];
+    if (privateDefiners.length === 0) return [];
+    const group = readGroup(database);
+    const reads = (role: string, world: World) => rightsOf(role, world).uses.has(group);
+    const readers = [...after.roles.keys()]
+      .filter((role) => !role.startsWith('pgraft_') && reads(role, after) && !reads(role, before))
+      .map((role) => shownName(role));
+    if (readers.length === 0) return [];
     return `${listSome(readers)} can then call ${listSome(privateDefiners)} in database ${shownName(database)}, with the rights of the function's owner. To prevent that, revoke EXECUTE from PUBLIC first.`;
   });
 }

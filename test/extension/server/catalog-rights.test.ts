@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { readExisting } from '../../../scripts/catalog/existing.js';
 import { accessRemarks, definerWarnings } from '../../../scripts/plan/other-access.js';
+import { worldAfter, worldOf } from '../../../scripts/plan/rights.js';
 import { changesOf } from '../../../scripts/catalog/changes.js';
 import type { Query } from '../../../scripts/catalog/session.js';
 import { byHand, declare, useCatalogServer } from '../../support/catalog-server.js';
@@ -221,7 +222,8 @@ describe('the review', () => {
     );
     const settings = { roles: { keeper: {}, guest: { readOnly: ['vault'] } }, databases };
     const { declared, existing } = await read(settings);
-    expect(definerWarnings(changesOf(declared, existing), existing)).toEqual([
+    const before = worldOf(existing);
+    expect(definerWarnings(before, worldAfter(before, changesOf(declared, existing)), existing)).toEqual([
       expect.stringContaining('guest can then call private.wipe in database vault, with'),
     ]);
     await deploy(settings);

@@ -210,6 +210,24 @@ describe.each(['read', 'not read'])('the rights of a role, if the cluster is %s'
   });
 });
 
+it('names the private functions that a new member of a reader can call', () => {
+  const existing = inForce();
+  const shop = existing.contents.get('shop') ?? expect.unreachable();
+  const contents = new Map([['shop', { ...shop, privateDefiners: ['private.wipe'] }]]);
+  const withIntern = (intern: object) =>
+    reviewed(example, { ...example, roles: { ...example.roles, intern } }, { ...existing, contents });
+  expect(withIntern({ memberOf: ['analyst'] }).cares).toEqual([
+    expect.stringMatching(/^intern can then call private.wipe in database shop,/),
+  ]);
+  expect(withIntern({}).level).toBe('safe');
+});
+
+it('names an adopted role that can connect in its own name', () => {
+  const existing = inForce({}, { connecting: ['pgraft_connect', 'pgraft_read_shop', 'direct'] });
+  const result = reviewed(example, { ...example, roles: { ...example.roles, direct: {} } }, existing);
+  expect(reviewText(result)).toMatch(/in its own name: direct to shop\./);
+});
+
 it('says whom login: false does not lock out', () => {
   const roles = { shop: {}, web: { memberOf: ['shop'] } };
   const locked = { roles: { ...roles, shop: { login: false } } };
