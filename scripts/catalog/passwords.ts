@@ -96,7 +96,10 @@ export async function readLogins(roles: readonly string[], live: Live, query: Qu
 export function expectLogin(role: string, logins: ReadonlyMap<string, Login>): Login {
   const login = logins.get(role);
   if (login === undefined) throw new UserError(`there is no role ${shownName(role)}; declare it in roles, and deploy`);
-  if (!login.mayLogIn) throw new UserError(`role ${shownName(role)} may not log in; choose one of its members`);
+  if (!login.mayLogIn)
+    throw new UserError(
+      `role ${shownName(role)} may not log in, and a deployed login: false has removed its password; choose one of its members, or deploy it with login: true, which gives it a new one`,
+    );
   return login;
 }
 

@@ -1,7 +1,7 @@
 import pg from 'pg';
 import { describe, expect, it } from 'vitest';
 import { chooseDatabase } from '../../../../scripts/catalog/find-login.js';
-import { findPassword, newPassword, passwordOf } from '../../../../scripts/catalog/passwords.js';
+import { expectLogin, findPassword, newPassword, passwordOf } from '../../../../scripts/catalog/passwords.js';
 import { verifierOf } from '../../../../scripts/lib/verifier.js';
 import { driverUrl } from '../../../../scripts/status/driver-urls.js';
 import { oddNames } from '../../../support/declared-roles.js';
@@ -20,6 +20,11 @@ describe("a role's password", () => {
     expect(findPassword(['present', 'former'], 'shop', verifier)).toBe(password);
     expect(findPassword(['present', password], 'shop', verifier)).toBe(password);
     expect(findPassword(['present'], 'shop', verifier)).toBeUndefined();
+  });
+
+  it('is gone for a locked role, and the refusal says so', () => {
+    const logins = new Map([['shop', { mayLogIn: false, hasCertificate: false, password: undefined }]]);
+    expect(() => expectLogin('shop', logins)).toThrow(/login: false has removed its password.*login: true/);
   });
 
   it('keeps the formula on which deployed roles depend', () => {
