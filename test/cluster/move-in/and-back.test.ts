@@ -102,6 +102,9 @@ describe('a database moves in', () => {
     contents = await psql(oldUrl('shop'), extendedContents);
     expect(contents).toMatch(/^0\|80\|.*\n1\|16001\|/);
     await type(moveIn, ['Prepare', 'With TimescaleDB'], from('shop'));
+    await project.mustStart({}, { deadline });
+    const write = 'begin; with gone as (delete from events returning 1) select count(*) from gone; rollback';
+    expect(await psql(await urlOf('web', 'shop'), write)).toBe('80');
     const declared = JSON.parse(blockIn(moveIn, 'Declare the extensions', 'json')) as { databases: object };
     project.configure({ ...context, databases: { ...context.databases, ...declared.databases } });
     await project.mustStart({}, { deadline });
