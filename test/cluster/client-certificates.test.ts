@@ -26,8 +26,9 @@ let props: object;
 let firstOutput = '';
 const ports = { servers: [] as number[], session: 0, pools: [] as number[] };
 
-function declare(changing: object = {}): void {
-  const roles = { billing: { clientCertificate: true }, [odd]: { clientCertificate: true }, changing };
+function declare(changing: object = {}, ops: object = {}): void {
+  const certified = { clientCertificate: true };
+  const roles = { billing: certified, [odd]: certified, changing, ops: { ...certified, ...ops } };
   const all = { ...props, roles, databases: { billing: { owner: 'billing' } } };
   app.write(`const db = new PgraftCluster(stack, '${app.prefix}', ${JSON.stringify(all)});
     for (const { role, database, uid } of ${JSON.stringify(Object.values(logins))}) db.credentialsFor(role, database, { uid });`);
@@ -202,6 +203,17 @@ it('accepts no password that the role sets for itself, and start gives it a cert
   expect(status, output).toBe(0);
   await expectCredentials(logins.user, '1234:1234');
 }, 300_000);
+
+it('needs the address too, and is withdrawn for good by login: false', async () => {
+  const first = await identityOf('ops');
+  expect(await waysIn('ops', first)).toEqual(byCertificate);
+  for (const ops of [{ allowFrom: ['192.0.2.0/24'] }, { login: false }, {}]) {
+    declare({}, ops);
+    await app.mustDeploy();
+    expect(await waysIn('ops', first), JSON.stringify(ops)).toEqual([]);
+  }
+  expect(await waysIn('ops', await identityOf('ops'))).toEqual(byCertificate);
+}, 900_000);
 
 it("makes the same key in a checkout that has nothing, also after a new superuser's password", async () => {
   const { key } = await identityOf('billing');

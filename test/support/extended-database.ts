@@ -5,7 +5,9 @@ import { buildImage } from './image.js';
 
 const root = join(import.meta.dirname, '..', '..');
 
-export const packages = ['cron', 'partman', 'postgis-3', 'timescaledb'].map((name) => `postgresql-17-${name}`);
+export const packages = ['cron', 'partman', 'postgis-3', 'timescaledb', 'wal2json'].map(
+  (name) => `postgresql-17-${name}`,
+);
 
 export function ensureImageWithPackages(): string {
   const options = ['--build-arg', `PACKAGES=${packages.join(' ')}`, imageContext(root)];

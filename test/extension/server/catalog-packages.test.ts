@@ -1,11 +1,16 @@
 /** What the owner and the writers of a database can do with declared extensions from Debian's packages. */
 import { beforeAll, expect, it } from 'vitest';
 import { useCatalogServer } from '../../support/catalog-server.js';
+import { eventually } from '../../support/eventually.js';
 import { ensureImageWithPackages } from '../../support/extended-database.js';
+import { blockIn } from '../../support/page-blocks.js';
 
+const { postgresSettings } = JSON.parse(blockIn('guide/change-streams.md', 'wal2json and other plugins', 'json')) as {
+  postgresSettings: Record<string, string>;
+};
 const { query, deploy, ask } = useCatalogServer('catalog-packages', {
   image: ensureImageWithPackages,
-  settings: ['shared_preload_libraries=timescaledb,pg_cron', 'cron.database_name=shop'],
+  settings: ['shared_preload_libraries=timescaledb,pg_cron', 'cron.database_name=shop', 'wal_level=logical'],
 });
 
 const denied = expect.stringMatching(/permission denied|must be owner/) as string;
@@ -62,6 +67,17 @@ it('gives no right by which their code would run as the superuser', async () => 
     ['web', 'delete from partman.part_config'],
   ] as const)
     expect(await ask(role, 'shop', text), `${role}: ${text}`).toEqual(denied);
+});
+
+it("decodes by wal2json with the guide's setting", async () => {
+  const create = "select 1 from pg_create_logical_replication_slot('as_json', 'wal2json')";
+  await expect(query(create)).rejects.toThrow('may not be used as an output plugin');
+  for (const [name, value] of Object.entries(postgresSettings)) await query(`alter system set ${name} = ${value}`);
+  await query('select pg_reload_conf()');
+  await eventually('the slot', async () => query(create), Boolean, 10_000);
+  await query('create table decoded as select 7 as n');
+  const rows = await query<{ data: string }>("select data from pg_logical_slot_get_changes('as_json', null, null)");
+  expect(rows.map(({ data }) => data).join()).toMatch(/"table":"decoded".*"columnvalues":\[7\]/);
 });
 
 it('has nothing to change after all that', async () => {
