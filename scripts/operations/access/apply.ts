@@ -5,7 +5,7 @@ import { withLock } from '../../../base/lock.mjs';
 import { accessPolicySchema, hasRules, noRules, rangesOf, type AccessPolicy } from '../../../cluster/access.js';
 import { common, covers } from '../../../cluster/address-ranges.js';
 import { containerName } from '../../../cluster/topology.js';
-import { answeringObjects, type ClusterObjects } from '../../access/docker.js';
+import { answering, answeringObjects, type ClusterObjects } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import { askAccess, type HeldAccess, type StoredAccess } from '../../access/server-access.js';
 import { serverVolumes } from '../../access/server-volumes.js';
@@ -47,7 +47,9 @@ export async function changeAccess(
     // the clock orders two changes of which the second could not see the failed first
     const revision = Math.max((newest?.revision ?? 0) + 1, Date.now());
     const stored = newest !== undefined && isDeepStrictEqual(newest.policy, policy) ? newest : { revision, policy };
-    const origin = await originOf(cluster, objects);
+    // the network of a silent machine matters only to its own server, and must not keep the change from the others
+    const docker = silent.length === 0 ? cluster.docker : answering(cluster.docker, objects);
+    const origin = await originOf({ ...cluster, docker }, objects);
     // also to those that have stored it, which may have been interrupted before their reload
     await spread(cluster, stored, { objects, origin, servers: held, silent, mayBeReplaced });
     return { policy, origin };
@@ -108,10 +110,11 @@ async function spread({ docker }: Cluster, stored: StoredAccess, spreading: Spre
   const wanted = rangesOf(stored.policy);
   const defaults = servers.map((one) => rangesOf(one.stored?.policy ?? noRules));
   const meanwhile = defaults.reduce((all, one) => common(all, one), wanted);
-  // A silent server may have any default, so the poolers stay as they are. What does not concern them reaches the others.
-  if (silent.length === 0) expectNone(await admit(meanwhile));
-  else if (poolers.length > 0 && !defaults.every((ranges) => covers(wanted, ranges))) expectNone(silent);
+  // a silent server may have any default, so the poolers stay as they are
+  const missed = silent.length > 0 ? silent : await admit(meanwhile);
+  // a change that needs no narrower pooler, such as a withdrawn certificate, still reaches the servers that answer
+  if (poolers.length > 0 && !defaults.every((ranges) => covers(wanted, ranges))) expectNone(missed);
   const names = servers.map(({ container }) => container);
-  expectNone([...silent, ...(await sendToServers(names, serverText(stored, origin), docker))]);
+  expectNone([...missed, ...(await sendToServers(names, serverText(stored, origin), docker))]);
   if (!covers(meanwhile, wanted)) expectNone(await admit(wanted));
 }

@@ -4,8 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { noRules, type AccessPolicy } from '../../../../../cluster/access.js';
+import { volumeName } from '../../../../../cluster/topology.js';
 import type { Docker } from '../../../../../scripts/access/docker.js';
 import { changeAccess, refreshAccess } from '../../../../../scripts/operations/access/apply.js';
+import { dockerOver, prefix, threeMachines } from '../../fake-machines.js';
+import { inspectedPooler } from './inspected-pooler.js';
 
 let home: string;
 beforeEach(() => {
@@ -76,6 +79,32 @@ describe('a change of the access rules', () => {
     expect(sent).toEqual(['primary']);
     await expect(change(from('10.0.0.1/32'))).rejects.toThrow('db-replica1: it is not running');
     expect(sent).toEqual([]);
+  });
+
+  it('fails while a pooler is down, and reaches the servers unless the poolers would have to narrow', async () => {
+    const { state, sent, change } = scene();
+    await change({ ...from('10.0.0.0/24'), clientAuthority: 'former' });
+    state.stopped = ['rw'];
+    await expect(change({ ...from('10.0.0.0/24'), clientAuthority: 'next' })).rejects.toThrow(
+      'db-rw: it is not running',
+    );
+    expect(sent).toEqual(['primary', 'replica1']);
+    await expect(change(from('10.0.0.1/32'))).rejects.toThrow('db-rw: it is not running');
+    expect(sent).toEqual([]);
+  });
+
+  it('fails while a machine is down, and reaches the servers of the others', async () => {
+    const reached: number[] = [];
+    const docker = dockerOver(threeMachines, ({ id }, command) => {
+      if (id === 3) return undefined;
+      if (command.endsWith('access set')) reached.push(id);
+      if (command.startsWith('volume ls')) return `${volumeName(prefix, id)}\n`;
+      if (command.startsWith('container ls')) return 'pooler\n';
+      return command.includes('inspect') ? JSON.stringify([inspectedPooler({})]) : '';
+    });
+    const change = changeAccess({ prefix, docker }, () => ({ roles: [], clientAuthority: 'next' }));
+    await expect(change).rejects.toThrow('does not answer');
+    expect(reached.sort()).toEqual([1, 2]);
   });
 
   it('passes over a stopped pooler only while the deploy may be replacing it', async () => {
