@@ -28,5 +28,10 @@ async function containerRanges(network: string, engine: Engine): Promise<string[
   const rows = await engine.rows(['network', 'inspect', '--format', '{{json .IPAM.Config}}', network]);
   return subnets
     .parse(JSON.parse(rows.flat().join('')))
-    .flatMap(({ Subnet, Gateway = '' }) => without([Subnet], Gateway.match(/^[^/]+/) ?? []));
+    .flatMap(({ Subnet, Gateway = '' }) => without([Subnet], Gateway.match(/^[^/]+/) ?? [firstTwo(Subnet)]));
+}
+
+/** Docker may name no gateway for a declared subnet. It then uses the address that follows the subnet's own. */
+function firstTwo(subnet: string): string {
+  return subnet.replace(/\d+$/, subnet.includes(':') ? '127' : '31');
 }
