@@ -76,6 +76,8 @@ export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgr
   readonly connections: number;
   /** Source IP address of its server connections; undefined while it is not running. */
   readonly address: string | undefined;
+  /** All that it has, on every network and with IPv6. @default - it is not running */
+  readonly addresses?: readonly string[];
 }
 
 /** The container that exports the servers' metrics. */
@@ -249,6 +251,7 @@ async function objectsOn(engine: Engine, prefix: string): Promise<ClusterObjects
 }
 
 const binding = z.object({ HostIp: z.string(), HostPort: z.string() });
+const attachment = z.object({ IPAddress: z.string(), GlobalIPv6Address: z.string(), NetworkID: z.string() }).partial();
 const inspected = z.object({
   Id: z.string(),
   Name: z.string(),
@@ -266,9 +269,7 @@ const inspected = z.object({
   }),
   HostConfig: z.object({ PortBindings: z.record(z.string(), z.array(binding).nullable()).nullish() }),
   NetworkSettings: z.object({
-    Networks: z
-      .record(z.string(), z.object({ IPAddress: z.string().optional(), NetworkID: z.string().optional() }).nullable())
-      .nullish(),
+    Networks: z.record(z.string(), attachment.nullable()).nullish(),
   }),
 });
 
@@ -328,14 +329,16 @@ function publishedAt({ HostConfig }: z.infer<typeof inspected>, port: number): E
 function pooler(one: z.infer<typeof inspected>): Pooler {
   const { container: name, status } = container(one);
   const postgres = publishedAt(one, portsInside.pool);
-  const [address] = Object.values(one.NetworkSettings.Networks ?? {}).flatMap((network) => network?.IPAddress || []);
+  const networks = Object.values(one.NetworkSettings.Networks ?? {});
+  const addresses = networks.flatMap((network) => [network?.IPAddress || [], network?.GlobalIPv6Address || []].flat());
+  const place = { address: addresses[0], ...(addresses.length > 0 && { addresses }) };
   const leads = one.Config.Labels[poolerLabel] === 'standby' ? 'standby' : 'primary';
   const size = one.Config.Env?.flatMap((variable) => /^PGRAFT_POOL_SIZE=(\d+)$/.exec(variable)?.[1] ?? [])[0];
   const published = publishedAt(one, portsInside.session);
   const session = published && { session: published };
   const sessionChoice = one.Config.Labels[sessionLabel];
   const choice = sessionChoice !== undefined && { sessionChoice };
-  return { container: name, status, postgres, ...session, ...choice, leads, address, connections: Number(size) };
+  return { container: name, status, postgres, ...session, ...choice, leads, ...place, connections: Number(size) };
 }
 
 /** A server of `hosts` publishes nothing: it listens on its machine's address, as its labels say. */

@@ -78,5 +78,5 @@ export function isRefused(policy: AccessPolicy, { role, address, isPooled }: Cli
 /** The addresses that count as those of poolers now. */
 export function poolerAddresses(origin: PoolerOrigin | undefined, { poolers = [] }: ClusterObjects): Ranges {
   if (origin === undefined) return [];
-  return origin.names === undefined ? origin.ranges : poolers.flatMap(({ address }) => address ?? []);
+  return origin.names === undefined ? origin.ranges : poolers.flatMap(({ addresses = [] }) => addresses);
 }
