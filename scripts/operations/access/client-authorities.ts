@@ -7,7 +7,7 @@ import type { Live } from '../../access/open.js';
 import { readAccess } from '../../access/server-access.js';
 import { clientAuthority, findAuthority } from '../../catalog/client-certificate.js';
 import { hasCertificateSql, isCertificateSecret, readLogins } from '../../catalog/passwords.js';
-import { awaitPrimary } from '../../catalog/session.js';
+import { awaitPrimary, type Query } from '../../catalog/session.js';
 import type { Report } from '../../lib/report.js';
 import { updateRolePassword } from '../clients/write-credentials.js';
 import type { Run } from '../reconcile/step.js';
@@ -47,35 +47,54 @@ export async function acceptCertificates(
   const issued: Issued[] = [];
   const update = async ({ clientAuthority: former, ...policy }: AccessPolicy): Promise<AccessPolicy> => {
     const query = await awaitPrimary(live);
-    const rows = await query<{ role: string; verifier: string }>(
-      `select rolname as role, rolpassword as verifier from pg_authid
-        where rolname::text = any ($1::text[]) and ${hasCertificateSql} order by rolname`,
-      { values: [rolesOf(policy)] },
-    );
-    const lacking = rows.filter(({ verifier }) => findAuthority(former, verifier) === undefined);
+    const rows = await readHolders(policy, query);
+    const lacking = rows.filter(({ holder }) => findAuthority(former, holder) === undefined);
     const logins = await readLogins(
       lacking.map(({ role }) => role),
       live,
       query,
     );
-    const newAuthority = async (role: string, verifier: string) => {
+    const newAuthority = async (role: string, holder: string) => {
       const password = logins.get(role)?.password;
       if (isCertificateSecret(password)) {
         issued.push({ role, password });
-        return clientAuthority(password, verifier);
+        return clientAuthority(password, holder);
       }
       const fix = `${commandName('rotate-password')} with that role gives it a new one`;
       report.note(`warning: role ${shownName(role)} cannot log in, because its certificate is not known here; ${fix}`);
       return '';
     };
     const authorities = await Promise.all(
-      rows.map(async ({ role, verifier }) => findAuthority(former, verifier) ?? newAuthority(role, verifier)),
+      rows.map(async ({ role, holder }) => findAuthority(former, holder) ?? newAuthority(role, holder)),
     );
     const all = authorities.join('');
     return { ...policy, ...(all !== '' && { clientAuthority: all }) };
   };
   await changeAccess(live, update, options);
   return issued;
+}
+
+/** `policy` without the CAs that no role has any longer. The rules of a restored backup may be older than its roles. */
+export async function withoutWithdrawn(
+  { clientAuthority: former, ...policy }: AccessPolicy,
+  live: Live,
+): Promise<AccessPolicy> {
+  const rows = await readHolders(policy, await awaitPrimary(live));
+  const kept = rows.map(({ holder }) => findAuthority(former, holder) ?? '').join('');
+  return { ...policy, ...(kept !== '' && { clientAuthority: kept }) };
+}
+
+/**
+ * The roles of `policy` that have a certificate. `holder` identifies the CA. It has the name, because a renamed role keeps
+ * its verifier, and its certificate would admit the next role of the former name.
+ */
+async function readHolders(policy: AccessPolicy, query: Query): Promise<{ role: string; holder: string }[]> {
+  const rows = await query<{ role: string; verifier: string }>(
+    `select rolname as role, rolpassword as verifier from pg_authid
+      where rolname::text = any ($1::text[]) and ${hasCertificateSql} order by rolname`,
+    { values: [rolesOf(policy)] },
+  );
+  return rows.map(({ role, verifier }) => ({ role, holder: `${role}\0${verifier}` }));
 }
 
 /** Whether the servers demand a certificate of `role`, whatever password it has set for itself. @throws UserError */

@@ -1,5 +1,5 @@
 /** The step that makes the access rules as declared, and ends the sessions that they no longer allow. */
-import { declaredPolicy } from '../../../cluster/access.js';
+import { declaredPolicy, type AccessPolicy } from '../../../cluster/access.js';
 import { covers, everywhere } from '../../../cluster/address-ranges.js';
 import type { Live } from '../../access/open.js';
 import { answeringObjects } from '../../access/docker.js';
@@ -10,10 +10,17 @@ import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Run } from '../reconcile/step.js';
 import { changeAccess, type AppliedAccess } from './apply.js';
+import { withoutWithdrawn } from './client-authorities.js';
 import { isRefused, poolerAddresses } from './server-rules.js';
 
 export async function enforceAccess({ cluster, catalog, hook, docker, report, withLive }: Run): Promise<void> {
-  const applied = await changeAccess({ prefix: cluster.prefix, docker }, (before) => declaredPolicy(catalog, before), {
+  const update = async (before: AccessPolicy) => {
+    const declared = declaredPolicy(catalog, before);
+    // in Version no step follows that would give a role its new CA
+    if (declared.clientAuthority === undefined || hook === 'version') return declared;
+    return withLive(async (live) => withoutWithdrawn(declared, live));
+  };
+  const applied = await changeAccess({ prefix: cluster.prefix, docker }, update, {
     servers: cluster.nodes.map(({ container }) => container),
     // Version follows every change of the declaration, and the hooks of the poolers
     mayBeReplaced: hook === 'join' || hook === 'catalog',
