@@ -138,6 +138,11 @@ describe('declared addresses', { timeout: 600_000 }, () => {
     expect(session.output).toContain('the poolers refuse role ops');
   });
 
+  it("admit Docker's machine as the gateway of a declared subnet", async () => {
+    const url = await succeeds('url', '--role', 'ops', '--database', 'postgres');
+    expect((await run('psql', [url.trim(), '-XAtc', 'select user'])).output).toBe('ops\n');
+  });
+
   it('hold after a pooler has got another address, and a client its former one', async () => {
     const former = await addressOf('rw');
     await docker('stop', project.container('rw'));

@@ -170,6 +170,17 @@ it('withdraws a certificate on every server, also if its holder has set a passwo
   await expectCredentials(logins.user, '1234:1234');
 });
 
+it('withdraws a certificate on every server while a pooler is down', async () => {
+  const [former, pooler] = [await identityOf('billing'), `${app.prefix}-ro`];
+  await docker('stop', pooler);
+  const { status, output } = await app.command(['rotate-password', 'billing']);
+  await docker('start', pooler);
+  expect([status, output]).toEqual([1, expect.stringContaining(pooler)]);
+  expect(await waysIn('billing', former)).toEqual([]);
+  expect(await waysIn('billing', await identityOf('billing'))).toEqual(byCertificate);
+  expect(await app.command(['start'])).toMatchObject({ status: 0 });
+}, 300_000);
+
 it('changes a role from a password to a certificate and back, and neither works again', async () => {
   const passwordOf = async () => ({ password: new URL(await url('changing', '--session')).password });
   const first = await passwordOf();
