@@ -13,6 +13,7 @@ import { found, waitUntil } from '../../lib/wait.js';
 import { withLive, type Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';
 import { readCluster } from '../../access/read.js';
+import { removeTemporaryServers } from '../backups/database/temporary-server.js';
 import { isMember } from '../members/departure.js';
 import { otherMembers, whyNotStoppable } from '../members/roll-plan.js';
 import { dockerOn } from '../../access/engine.js';
@@ -57,7 +58,7 @@ interface SweepTools {
   readonly stopContainer?: (container: string) => Promise<void>;
 }
 
-/** Removes the leftovers without regard for availability, because the cluster is being destroyed. */
+/** Removes the leftovers without regard for availability, and the data that a killed `restore --database` has left. */
 export async function sweepBeforeTeardown(
   prefix: string,
   docker: Engines,
@@ -65,6 +66,7 @@ export async function sweepBeforeTeardown(
 ): Promise<void> {
   const leftovers = await leftoversOf(prefix, await unmanagedContainers(prefix, docker), record, docker);
   for (const leftover of leftovers) await remove(leftover, { force: true }, docker);
+  await Promise.all(docker.engines.map(async (engine) => removeTemporaryServers(engine, prefix)));
   record.forget();
 }
 

@@ -149,6 +149,17 @@ describe('what a killed deploy of a running cluster left', () => {
   });
 });
 
+it('a teardown removes the volume and the container of a killed restore of one database', async () => {
+  const removed: string[] = [];
+  const docker = dockerAnswering((args) => {
+    if (args.includes('rm')) removed.push(args.join(' '));
+    if (args.includes(`label=pgraft.database-restore=${prefix}`)) return 'restoring\n';
+    return args.includes('volume=restoring') ? 'temporary\n' : '';
+  });
+  await sweepBeforeTeardown(prefix, docker, fakeRecord(undefined));
+  expect(removed).toEqual(['container rm --force temporary', 'volume rm restoring']);
+});
+
 describe('stopWhenSafe', () => {
   const stopping = (group: FakeGroup) => {
     const { live } = group;
