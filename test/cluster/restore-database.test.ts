@@ -83,3 +83,12 @@ it.each([
   expect(stderr).toContain(error);
   expect([status, await objects()]).toEqual([1, before]);
 });
+
+it('a destroy removes what a kill has left', async () => {
+  await interrupt('SIGKILL');
+  const volumes = async () => dockerLines('volume', 'ls', '--quiet', '--filter', `name=${app.prefix}-restoring-`);
+  expect(await volumes()).toHaveLength(1);
+  const { status, output } = await app.destroy();
+  expect(status, output).toBe(0);
+  expect(await volumes()).toEqual([]);
+});
