@@ -151,6 +151,84 @@ describe('a copy', () => {
     const facts = "table kept; select count(*) from pg_subscription; select to_regnamespace('cron') is null";
     expect(await sql(primary, 'jobs_before', facts)).toBe('1\n0\nt');
   });
+
+  it('lacks the policies of roles that are gone or renamed, and says so', async () => {
+    await make(
+      'policed',
+      `create table notes as select 1 as id; alter table notes enable row level security, force row level security;
+       create policy of_gone on notes to gone using (true); create policy of_all on notes using (false);
+       create policy of_both on notes to gone, analyst using (true)`,
+    );
+    expect(await copy('policed', 'policed_before')).toEqual({
+      warnings: [],
+      leftOut: ['policy of_gone on table public.notes, whose roles are gone or renamed'],
+    });
+  });
+
+  it('lacks a function with a setting that only a superuser can give it, and says so', async () => {
+    const functions = Object.entries({
+      custom: 'app.tenant = 1',
+      quiet: 'log_statement = none',
+      zoned: 'timezone = utc',
+    });
+    await make(
+      'tuned',
+      functions.map(([name, set]) => `create function ${name}() returns int set ${set} return 1`).join(';'),
+    );
+    expect((await copy('tuned', 'tuned_before')).leftOut).toEqual([
+      'FUNCTION public custom()',
+      'FUNCTION public quiet()',
+    ]);
+  });
+
+  it('is computed with the settings of the database', async () => {
+    await make(
+      'zoned',
+      `alter database zoned set timezone = 'Asia/Tokyo'; set timezone = 'Asia/Tokyo';
+       alter database zoned set default_text_search_config = simple; set default_text_search_config = simple;
+       alter database zoned set default_transaction_read_only = on; alter database zoned set role = analyst;
+       create table sales as select timestamptz '2026-01-01 20:00 UTC' as at, 'running' as note;
+       create materialized view daily as select at::date, to_tsvector(note) from sales`,
+    );
+    expect(await copy('zoned', 'zoned_before')).toEqual({ warnings: [], leftOut: [] });
+    expect(await sql(primary, 'zoned_before', 'table daily')).toBe("2026-01-02|'running':1");
+  });
+
+  it.each([
+    ['sql_ascii', 'e9'],
+    ['win1252', '81'],
+    ['euc_jp', 'adf0'],
+  ])('in %s has the bytes %s, which do not survive UTF8', async (encoding, bytes) => {
+    const table = `create table words as select convert_from('\\x${bytes}', '${encoding}') as word`;
+    await make(encoding, table, `template template0 encoding ${encoding} locale 'C'`);
+    await copy(encoding, `${encoding}_before`);
+    const select = `select encode(convert_to(word, '${encoding}'), 'hex') from words`;
+    expect(await sql(primary, `${encoding}_before`, select)).toBe(bytes);
+  });
+
+  it('has the rows of a table that is partitioned by the hash of an enum', async () => {
+    await make(
+      'hashed',
+      `create type kind as enum ('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i', 'j');
+       create table things (kind kind) partition by hash (kind);
+       create table even partition of things for values with (modulus 2, remainder 0);
+       create table odd partition of things for values with (modulus 2, remainder 1);
+       insert into things select kind from unnest(enum_range(null::kind)) with ordinality k (kind, n), generate_series(1, 1 << n::int)`,
+    );
+    await copy('hashed', 'hashed_before');
+    expect(await sql(primary, 'hashed_before', 'select count(*) from things')).toBe('2046');
+  });
+
+  it('lacks a table that was added to an extension, and says so', async () => {
+    await make('added', 'create extension citext; create table queue (id int); alter extension citext add table queue');
+    expect((await copy('added', 'added_before')).warnings.join()).toContain('lacks public.queue and its rows');
+  });
+
+  it('has the comment on the schema public', async () => {
+    await make('commented', "comment on schema public is 'ours'");
+    await copy('commented', 'commented_before');
+    expect(await sql(primary, 'commented_before', "select obj_description('public'::regnamespace)")).toBe('ours');
+  });
 });
 
 describe('no copy is made', () => {

@@ -19,7 +19,7 @@ export interface DumpPlan {
   readonly byOwner: string;
   /** The queries of materialized views, which may fail without a loss of rows. */
   readonly refreshes: string;
-  /** Privileges, and comments on what is present. They run no code, and may be about objects of the superuser. */
+  /** Privileges and comments. They run no code, and may be about objects of the superuser. */
   readonly bySuperuser: string;
   readonly leftOut: readonly string[];
 }
@@ -50,11 +50,9 @@ export function planDump(listing: string, objects: DumpObjects): DumpPlan {
       throw new UserError(`${describe(table)} needs ${describe(cause)}, which only a superuser can create`);
   }
   const present = new Set(among(objects.present).map(({ id }) => id));
-  const isComment = ({ text }: Entry) => text.startsWith('COMMENT ');
-  const isPrivilege = ({ text }: Entry) => /^(DEFAULT )?ACL /.test(text);
   const partOf = (entry: Entry) => {
     if (causes.has(entry.id) || present.has(entry.id)) return undefined;
-    if (isPrivilege(entry) || (isComment(entry) && entry.needs.some((id) => present.has(id)))) return 'bySuperuser';
+    if (/^(COMMENT|ACL|DEFAULT ACL) /.test(entry.text)) return 'bySuperuser';
     return entry.object.startsWith('0 ') && entry.text.startsWith('MATERIALIZED VIEW DATA ') ? 'refreshes' : 'byOwner';
   };
   const listOf = (part: keyof DumpPlan) =>

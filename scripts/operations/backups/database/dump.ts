@@ -12,6 +12,7 @@ export interface FormerDatabase {
   readonly name: string;
   readonly owner: string;
   readonly bytes: number;
+  readonly encoding: string;
   /** The options of CREATE DATABASE for its encoding and locale. */
   readonly locale: string;
   /** Each as `name=value`. */
@@ -27,6 +28,8 @@ interface Contents extends DumpObjects {
   readonly filledSchemas: readonly string[];
   readonly owners: readonly string[];
   readonly unlogged: readonly string[];
+  /** No dump defines them, also not one that was added to its extension later. */
+  readonly extensionTables: readonly string[];
   /** pg_cron, if it is there, and what depends on it. It can only be in the database that cron.database_name names. */
   readonly ofCron: readonly string[];
 }
@@ -43,7 +46,7 @@ export interface Dump {
 const file = '/var/lib/postgresql/database.dump';
 
 const databasesSql = `
-  select datname as name, pg_get_userbyid(datdba) as owner, pg_database_size(d.oid) as bytes,
+  select datname as name, pg_get_userbyid(datdba) as owner, pg_database_size(d.oid) as bytes, pg_encoding_to_char(encoding) as encoding,
          format('encoding %L lc_collate %L lc_ctype %L', pg_encoding_to_char(encoding), datcollate, datctype)
            || case datlocprovider when 'i' then format(' locale_provider icu icu_locale %L', datlocale)
                                   when 'b' then format(' locale_provider builtin builtin_locale %L', datlocale)
@@ -71,7 +74,9 @@ const contentsSql = `
     ${unwantedCatalogs.map((catalog) => `select tableoid, oid from ${catalog} o where ${isUsers('o')}`).join(' union all ')}
     union all
     select p.tableoid, p.oid from pg_proc p join pg_language l on l.oid = prolang
-     where ${isUsers('p')} and prokind <> 'a' and (proleakproof or not lanpltrusted)
+     where ${isUsers('p')} and prokind <> 'a' and (proleakproof or not lanpltrusted or exists (
+             select from unnest(proconfig) line, lower(split_part(line, '=', 1)) parameter
+              where parameter <> 'role' and parameter not in (select lower(name) from pg_settings where context = 'user')))
     union all
     select c.tableoid, c.oid from pg_cast c
      where ${isUsers('c')} and (castmethod = 'b' or not exists (
@@ -97,6 +102,8 @@ const contentsSql = `
          array(select pg_get_userbyid(relowner) from tables
                union select pg_get_userbyid(proowner) from pg_proc p where ${isUsers('p')} order by 1) as owners,
          array(select oid::regclass::text from tables where relkind = 'r' and relpersistence = 'u' order by 1) as unlogged,
+         array(select oid::regclass::text from pg_class c where relkind in ('r', 'p') and ${isMemberSql('c.tableoid', 'c.oid')}
+                  and (tableoid, oid) not in (table cron) order by 1) as "extensionTables",
          array(select 'EXTENSION pg_cron with its jobs' from cron
                union select pg_describe_object(d.classid, d.objid, 0) from pg_depend d
                 where deptype = 'n' and (refclassid, refobjid) in (table cron) and (d.classid, d.objid) not in (table cron)
@@ -123,14 +130,28 @@ export async function dumpDatabase(server: Session, database: FormerDatabase, ro
   const [contents] = await readRows<Contents>(session, contentsSql);
   if (contents === undefined) throw new Error('the contents of the database were not read');
   const counts = await countRows(session);
+  const policies = await readRows<{ text: string }>(session, orphanedPoliciesSql(roles));
   await runSql(
     session,
     `drop extension if exists pg_cron cascade; ${stopJobsSql('postgres')}; ${forgetRolesSql(roles)}`,
   );
   const options = ['--format=custom', '--compress=lz4', '--no-sync', '--no-security-labels', `--file=${file}`];
-  await runProgram({ session, command: ['pg_dump', ...options] });
+  // a conversion refuses some characters, and changes others
+  await runProgram({ session, command: ['pg_dump', `--encoding=${database.encoding}`, ...options] });
   const listing = await runProgram({ session, command: ['pg_restore', '--list', '--verbose', file] });
-  return { database, contents, counts, plan: planDump(listing, contents), file };
+  const plan = planDump(listing, contents);
+  const leftOut = [...plan.leftOut, ...policies.map(({ text }) => `${text}, whose roles are gone or renamed`)];
+  return { database, contents, counts, plan: { ...plan, leftOut }, file };
+}
+
+const isAmongSql = (roles: readonly string[]) => `rolname = any (array[${roles.map(literal).join(', ')}])`;
+
+/** Those that forgetRolesSql() drops. Without one, a table can look empty, or show too much. */
+function orphanedPoliciesSql(roles: readonly string[]): string {
+  return `
+    select pg_describe_object(tableoid, oid, 0) as text from pg_policy
+     where 0 <> all (polroles) and not exists (select from pg_roles where oid = any (polroles) and ${isAmongSql(roles)})
+     order by 1`;
 }
 
 /**
@@ -138,7 +159,7 @@ export async function dumpDatabase(server: Session, database: FormerDatabase, ro
  * grants: they are for the live database, and a deploy grants again if the copy takes its place.
  */
 function forgetRolesSql(roles: readonly string[]): string {
-  const exists = `rolname = any (array[${roles.map(literal).join(', ')}])`;
+  const exists = isAmongSql(roles);
   const isGroup = "rolname ~ '^pgraft_(read|write)_'";
   return `
     delete from pg_shdepend using pg_roles r where refobjid = r.oid and deptype = 'r' and ${exists} and ${isGroup};

@@ -56,7 +56,9 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
   const lent = await lendRights(dump, superuser, owner.name);
   await load(dump.plan.byOwner, asOwner, [...setRole, '--file=-']);
   const lenient = ['--set', 'ON_ERROR_STOP=0', '--echo-errors', ...setRole, '--file=-'];
-  const errors = await load(dump.plan.refreshes, asOwner, lenient);
+  // the rows of a view can depend on them. No earlier: a limit among them could fail the load
+  await runSql(primary, settingsSql(database, dump));
+  const errors = await load(dump.plan.refreshes, { ...asOwner, hasOwnFormats: true }, lenient);
   // without statistics the copy is only slower
   await runSql(asOwner, `\\set ON_ERROR_STOP 0\nset role ${quoted(owner.name)}; analyze`);
   await runSql(superuser, lent.map((object) => `revoke all on ${object} from ${quoted(owner.name)};`).join(''));
@@ -65,7 +67,7 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
 
   const differences = differingCounts(dump.counts, await countRows(superuser));
   if (differences.length > 0) throw new UserError(`the copy is not whole: ${differences.slice(0, 5).join(', ')}`);
-  await runToEnd(primary, namingSql(database, into, owner.name, dump));
+  await runToEnd(primary, namingSql(database, into, owner.name));
   const failures = errors.matchAll(/ERROR: +(.*)\n(?:.*\n)*?.*STATEMENT: +(.*)/g);
   return [...warnings, ...[...failures].map(([, error = '', statement = '']) => `"${statement}" failed: ${error}`)];
 }
@@ -100,7 +102,16 @@ async function createExtensions({ contents }: Dump, superuser: Session, owner: s
   });
   const handOver = usersSchemas.map((schema) => `alter schema ${quoted(schema)} owner to ${quoted(owner)}`);
   await runSql(superuser, ['begin', ...statements, ...handOver, stopJobsSql(owner), 'commit'].join(';\n'));
-  return updated.map(({ name, version }) => `the servers lack version ${version} of ${name}; the copy has theirs`);
+  const absent = await readRows<{ name: string }>(
+    superuser,
+    `select name from unnest(array[${contents.extensionTables.map(literal).join(', ')}]::text[]) name where to_regclass(name) is null`,
+  );
+  return [
+    ...updated.map(({ name, version }) => `the servers lack version ${version} of ${name}; the copy has theirs`),
+    ...absent.map(
+      ({ name }) => `the copy lacks ${name} and its rows: it is part of an extension, which does not create it`,
+    ),
+  ];
 }
 
 /** Lets the owner fill the schemas and the tables of extensions. @returns the objects whose rights are to be revoked */
@@ -126,17 +137,21 @@ async function lendRights({ contents }: Dump, superuser: Session, owner: string)
   return grants.map(({ object }) => object);
 }
 
-/** The rename fails if a database has got that name meanwhile. */
-function namingSql(database: string, into: string, owner: string, dump: Dump): string {
-  const settings = dump.database.settings.map((line) => {
+function settingsSql(database: string, dump: Dump): string {
+  const lines = dump.database.settings.filter((line) => !line.startsWith(`${restoring}=`));
+  const statements = lines.map((line) => {
     const [name, value] = [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)];
     return `alter database ${database} set ${quoted(name)} = ${elementsOf(name, value).map(literal).join(', ')};`;
   });
+  return statements.join('\n');
+}
+
+/** The rename fails if a database has got that name meanwhile. */
+function namingSql(database: string, into: string, owner: string): string {
   return `
     alter database ${database} allow_connections false;
     select pg_terminate_backend(pid, 5000) from pg_stat_activity where datname = '${database}';
     begin;
-    ${settings.join('\n')}
     alter database ${database} reset ${restoring};
     alter database ${database} owner to ${quoted(owner)};
     alter database ${database} allow_connections true;

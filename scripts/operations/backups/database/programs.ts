@@ -13,6 +13,8 @@ export interface Session {
   readonly database?: string;
   /** @default - the superuser */
   readonly login?: string;
+  /** The time zone and the formats are those that a client would get. @default false */
+  readonly hasOwnFormats?: boolean;
   /** Ends the programs. Nothing else does, because a terminal's Ctrl-C does not reach them. */
   readonly end: AbortSignal;
 }
@@ -27,12 +29,15 @@ const deadline = 86_400_000;
 /** How much of the end of a program's standard error is kept. */
 const errorCharacters = 20_000;
 const onlyForSuperusers = ['session_preload_libraries', 'event_triggers'];
+const formats = ['TimeZone', 'DateStyle', 'IntervalStyle', 'lc_monetary', 'extra_float_digits', 'bytea_output'];
 
 export const psql = ['psql', '-XAtq', '--set', 'ON_ERROR_STOP=1'];
 
 function execArguments({ session, command }: Program): string[] {
-  const { container, socket, database = 'postgres', login } = session;
-  const options = Object.entries({ ...sessionSettings, search_path: 'pg_catalog,pg_temp' })
+  const { container, socket, database = 'postgres', login, hasOwnFormats = false } = session;
+  // a dump has amounts of money as lc_monetary prints them
+  const options = Object.entries({ ...sessionSettings, search_path: 'pg_catalog,pg_temp', lc_monetary: 'C' })
+    .filter(([name]) => !hasOwnFormats || !formats.includes(name))
     .filter(([name]) => login === undefined || !onlyForSuperusers.includes(name))
     .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', '\\ ')}`);
   // --dbname would take a name with "=" for a connection string

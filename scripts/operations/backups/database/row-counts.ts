@@ -3,6 +3,8 @@ import { readRows, type Session } from './programs.js';
 
 export interface RowCount {
   readonly name: string;
+  /** The topmost table of a partition, or else the name. Hashes of enums differ in a copy, so rows change partitions. */
+  readonly root: string;
   readonly rows: number;
   /** Its extension may put in rows of its own. */
   readonly isOfExtension: boolean;
@@ -18,22 +20,24 @@ const counter = `
   create function pg_temp.rows_of(source text) returns bigint language plpgsql as $$
   declare copied bigint;
   begin
-    execute format('copy %s to %L', source, '/dev/null');
+    execute format('copy %s to %L (encoding %L)', source, '/dev/null', getdatabaseencoding());
     get diagnostics copied = row_count;
     return copied;
   end $$`;
 
 /** Of an extension's tables, a dump has only the rows that the extension asks for. */
 const counts = `
-  select c.oid::regclass::text as name, pg_temp.rows_of(c.oid::regclass::text) as rows, false as "isOfExtension"
+  select c.oid::regclass::text as name, coalesce(pg_partition_root(c.oid), c.oid::regclass)::text as root,
+         pg_temp.rows_of(c.oid::regclass::text) as rows, false as "isOfExtension"
     from pg_class c
    where relkind = 'r' and relpersistence <> 't' and c.oid >= 16384 and not ${isMemberSql('c.tableoid', 'c.oid')}
   union all
-  select c.oid::regclass::text, pg_temp.rows_of(format('(select from only %s %s)', c.oid::regclass, condition)), true
+  select c.oid::regclass::text, c.oid::regclass::text,
+         pg_temp.rows_of(format('(select from only %s %s)', c.oid::regclass, condition)), true
     from pg_extension, unnest(extconfig, extcondition) config (id, condition), pg_class c
    where c.oid = id and relkind = 'r' and extname <> 'pg_cron'
   union all
-  select 'pg_largeobject_metadata', count(*), false from pg_largeobject_metadata`;
+  select 'pg_largeobject_metadata', 'pg_largeobject_metadata', count(*), false from pg_largeobject_metadata`;
 
 /** Partitions and the chunks of hypertables count as tables. It runs no code of their owners. */
 export async function countRows(session: Session): Promise<RowCount[]> {
@@ -42,10 +46,16 @@ export async function countRows(session: Session): Promise<RowCount[]> {
 
 /** One line for each table of `source` that `copy` does not match. */
 export function differingCounts(source: readonly RowCount[], copy: readonly RowCount[]): string[] {
-  const copied = new Map(copy.map(({ name, rows }) => [name, rows]));
-  return source.flatMap(({ name, rows, isOfExtension }) => {
-    const found = copied.get(name);
-    if (found === undefined) return `${name} is missing`;
-    return found === rows || (isOfExtension && found > rows) ? [] : `${name} has ${found} rows instead of ${rows}`;
+  const copied = sumsByRoot(copy);
+  return [...sumsByRoot(source).values()].flatMap(({ root, rows, isOfExtension }) => {
+    const found = copied.get(root)?.rows;
+    if (found === undefined) return `${root} is missing`;
+    return found === rows || (isOfExtension && found > rows) ? [] : `${root} has ${found} rows instead of ${rows}`;
   });
+}
+
+function sumsByRoot(counts: readonly RowCount[]): Map<string, RowCount> {
+  const sums = new Map<string, RowCount>();
+  for (const count of counts) sums.set(count.root, { ...count, rows: count.rows + (sums.get(count.root)?.rows ?? 0) });
+  return sums;
 }
