@@ -1,6 +1,7 @@
 /** `allowFrom` on a cluster with poolers and TLS, tried by clients at known addresses. The tests follow each other. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProject } from '../support/cluster-project.js';
+import { outcomeOf } from '../support/declared-roles.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { ensureImage } from '../support/image.js';
@@ -139,8 +140,9 @@ describe('declared addresses', { timeout: 600_000 }, () => {
   });
 
   it("admit Docker's machine as the gateway of a declared subnet", async () => {
-    const url = await succeeds('url', '--role', 'ops', '--database', 'postgres');
-    expect((await run('psql', [url.trim(), '-XAtc', 'select user'])).output).toBe('ops\n');
+    const login = { user: 'ops', password: passwords.get('ops'), database: 'postgres' };
+    const server = { host: '127.0.0.1', port: project.ports.postgres, ssl: { rejectUnauthorized: false } };
+    expect(await outcomeOf({ ...server, ...login }, 'select user')).toBe('ops');
   });
 
   it('hold after a pooler has got another address, and a client its former one', async () => {
