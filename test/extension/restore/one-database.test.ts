@@ -35,7 +35,7 @@ beforeAll(async () => {
   const place = { prefix: `pgtest-${process.pid}`, network: 'none', image: ensureImageWithPackages() };
   const options = ['--no-healthcheck', '--env', `PGRAFT_PRELOAD_LIBRARIES=${libraries}`];
   const own = ['--add-host', `${place.prefix}-one:127.0.0.1`];
-  const settings = "shared_buffers = '32MB'\nmax_worker_processes = 24";
+  const settings = "shared_buffers = '32MB'\nmax_worker_processes = 24\ncron.database_name = 'planned'";
   node = new NodeContainer({ place, name: 'one', id: 1, settings, options: [...options, ...own] });
   node.create();
   node.configure();
@@ -234,6 +234,10 @@ describe('a copy', () => {
 describe('no copy is made', () => {
   beforeAll(async () => {
     await make('plain', 'create table orders as select generate_series(1, 3) as id');
+  });
+
+  it('under the name of a database in which a worker runs jobs', async () => {
+    await expect(copy('plain', 'planned')).rejects.toThrow('cron.database_name names that database');
   });
 
   it('if rows are missing', async () => {
