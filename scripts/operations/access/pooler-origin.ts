@@ -15,8 +15,10 @@ export async function readPoolerOrigin(prefix: string, docker: Docker): Promise<
   const inside = await Promise.all(
     activeEngines(docker).engines.map(async (engine) => containerRanges(network, engine)),
   );
+  // a lost machine gets no new list, so its poolers must not be trusted if it returns
+  const machines = docker.machines?.filter(({ state }) => state !== 'lost') ?? [];
   // a pooler has its own address at the server of its machine, and that of the machine at the others
-  const ranges = normalized([...inside.flat(), ...(docker.machines ?? []).map(({ address }) => address)]);
+  const ranges = normalized([...inside.flat(), ...machines.map(({ address }) => address)]);
   if (docker.machines !== undefined) return { ranges };
   return { ranges, names: { network, containers: [`${prefix}-rw`, `${prefix}-ro`] } };
 }

@@ -13,3 +13,14 @@ it.each([
   const { ranges } = await readPoolerOrigin('db', { engines: [{ rows }] } as unknown as Docker);
   expect([gateway, container].map((address) => covers(ranges, [address]))).toEqual([false, true]);
 });
+
+it('takes a lost machine for no pooler: if it returns, its pooler has the former list', async () => {
+  const machines = [
+    { address: '192.0.2.1' },
+    { address: '192.0.2.3', state: 'leaving' },
+    { address: '192.0.2.5', state: 'lost' },
+  ];
+  const engines = [{ rows: async () => Promise.resolve([]) }];
+  const { ranges } = await readPoolerOrigin('db', { engines, machines } as unknown as Docker);
+  expect(machines.map(({ address }) => covers(ranges, [address]))).toEqual([true, true, false]);
+});
