@@ -165,6 +165,16 @@ describe('a copy', () => {
     });
   });
 
+  it('lacks a grant that another role has passed on to one that is gone, and says so', async () => {
+    const passOn = `create table orders as select 1 as id; grant select on orders to analyst with grant option;
+      set role analyst; grant select on orders to gone, web`;
+    await make('passed_on', passOn);
+    const { warnings } = await copy('passed_on', 'passed_on_before');
+    expect(warnings).toEqual([expect.stringMatching(/GRANT SELECT .* TO gone;" failed: role "gone" does not exist/)]);
+    const acl = await sql(primary, 'passed_on_before', "select relacl[2:] from pg_class where relname = 'orders'");
+    expect(acl).toBe('{analyst=r*/shop,web=r/analyst}');
+  });
+
   it('lacks a function with a setting that only a superuser can give it, and says so', async () => {
     const functions = Object.entries({
       custom: 'app.tenant = 1',

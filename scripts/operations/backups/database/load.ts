@@ -55,20 +55,22 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
   const warnings = await createExtensions(dump, superuser, owner.name);
   const lent = await lendRights(dump, superuser, owner.name);
   await load(dump.plan.byOwner, asOwner, [...setRole, '--file=-']);
-  const lenient = ['--set', 'ON_ERROR_STOP=0', '--echo-errors', ...setRole, '--file=-'];
+  const lenient = ['--set', 'ON_ERROR_STOP=0', '--echo-errors'];
   // the rows of a view can depend on them. No earlier: a limit among them could fail the load
   await runSql(primary, settingsSql(database, dump));
-  const errors = await load(dump.plan.refreshes, { ...asOwner, hasOwnFormats: true }, lenient);
+  const refresher = { ...asOwner, hasOwnFormats: true };
+  const ofRefreshes = await load(dump.plan.refreshes, refresher, [...lenient, ...setRole, '--file=-']);
   // without statistics the copy is only slower
   await runSql(asOwner, `\\set ON_ERROR_STOP 0\nset role ${quoted(owner.name)}; analyze`);
   await runSql(superuser, lent.map((object) => `revoke all on ${object} from ${quoted(owner.name)};`).join(''));
   await runSql(superuser, stopJobsSql(owner.name));
-  await load(dump.plan.bySuperuser, superuser, ['--file=-']);
+  // DROP OWNED leaves what a role other than the owner has granted to one that is gone
+  const ofGrants = await load(dump.plan.bySuperuser, superuser, [...lenient, '--file=-']);
 
   const differences = differingCounts(dump.counts, await countRows(superuser));
   if (differences.length > 0) throw new UserError(`the copy is not whole: ${differences.slice(0, 5).join(', ')}`);
   await runToEnd(primary, namingSql(database, into, owner.name));
-  const failures = errors.matchAll(/ERROR: +(.*)\n(?:.*\n)*?.*STATEMENT: +(.*)/g);
+  const failures = `${ofRefreshes}\n${ofGrants}`.matchAll(/ERROR: +(.*)\n(?:.*\n)*?.*STATEMENT: +(.*)/g);
   return [...warnings, ...[...failures].map(([, error = '', statement = '']) => `"${statement}" failed: ${error}`)];
 }
 
