@@ -24,7 +24,6 @@ export interface AppOptions {
 
 export class OwnApp {
   #stack = 'platform';
-  #builds = false;
   readonly #initialized = new Set<string>();
   readonly #taken: number[] = [];
 
@@ -83,7 +82,6 @@ export class OwnApp {
   /** Write the main file. `body` is JavaScript that has `stack`, `cdktf`, `Construct` and `PgraftCluster`. */
   write(body: string, { stack = 'platform', provider = {}, builds = false }: AppOptions = {}): void {
     this.#stack = stack;
-    this.#builds = builds;
     const source = `import cdktf from 'cdktf';
       import { Construct } from 'constructs';
       import { PgraftCluster } from 'pgraft-cluster';
@@ -152,7 +150,7 @@ export class OwnApp {
   /** Run Terraform on the stack as it was last synthesized. */
   async inStack(args: readonly string[], printed?: RunOptions['printed']): Promise<Ended> {
     const cwd = join(this.directory, 'cdktf.out', 'stacks', this.#stack);
-    return run(terraformProgram, args, { cwd, env: this.env, printed, ...(this.#builds && { deadline: 12 * 60_000 }) });
+    return run(terraformProgram, args, { cwd, env: this.env, printed, deadline: 12 * 60_000 });
   }
 
   /** The real `npx cdktf`. */
