@@ -75,7 +75,7 @@ it("decodes by wal2json with the guide's setting", async () => {
   for (const [name, value] of Object.entries(postgresSettings)) await query(`alter system set ${name} = ${value}`);
   await query('select pg_reload_conf()');
   await eventually('the slot', async () => query(create), Boolean, 10_000);
-  await query('create table decoded as select 7 as n');
+  await query('create table public.decoded as select 7 as n');
   const rows = await query<{ data: string }>("select data from pg_logical_slot_get_changes('as_json', null, null)");
   expect(rows.map(({ data }) => data).join()).toMatch(/"table":"decoded".*"columnvalues":\[7\]/);
 });
