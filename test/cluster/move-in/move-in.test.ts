@@ -33,7 +33,7 @@ beforeAll(async () => {
   tools = join(await condaEnvironment('postgresql=17'), 'bin');
   const declared = JSON.parse(blockIn(page, 'Prepare', 'json')) as { roles: object; databases: { shop: object } };
   const names = versions.flatMap((version) => [`dumped${version}`, `subscribed${version}`]);
-  const roles = JSON.stringify(declared.roles).replace('["shop"]', JSON.stringify(names));
+  const roles = JSON.stringify(declared.roles).replaceAll('["shop"]', JSON.stringify(names));
   const databases = Object.fromEntries(names.map((name) => [name, declared.databases.shop]));
   project = await ClusterProject.open({ roles: JSON.parse(roles), databases });
   await project.mustStart();
