@@ -11,18 +11,18 @@ export interface ClientIdentity {
   readonly key: string;
 }
 
-/** The CA's certificate, in PEM. @param verifier that of `secret` */
-export async function clientAuthority(secret: string, verifier: string): Promise<string> {
+/** The CA's certificate, in PEM. @param holder names the role and the verifier of `secret` */
+export async function clientAuthority(secret: string, holder: string): Promise<string> {
   const authority = await authorityOf(secret);
-  return issue({ ...authority, serial: serialOf(verifier) }, authority, (x509) => [
+  return issue({ ...authority, serial: serialOf(holder) }, authority, (x509) => [
     new x509.BasicConstraintsExtension(true, 0, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
   ]);
 }
 
-/** The CA among `authorities` that belongs to `verifier`. Finding it takes no secret. */
-export function findAuthority(authorities: string | undefined, verifier: string): string | undefined {
-  const serial = serialOf(verifier);
+/** The CA among `authorities` that belongs to `holder`. Finding it takes no secret. */
+export function findAuthority(authorities: string | undefined, holder: string): string | undefined {
+  const serial = serialOf(holder);
   return certificatesIn(authorities ?? '')
     .find(({ serialNumber }) => serialNumber === serial)
     ?.toString();
@@ -79,8 +79,8 @@ async function keysOf(secret: string, use: 'authority' | 'client'): Promise<Omit
 }
 
 /** Hexadecimal, as Node.js prints it. The first byte keeps it positive. */
-function serialOf(verifier: string): string {
-  return `01${createHash('sha256').update(verifier).digest('hex').slice(0, 32).toUpperCase()}`;
+function serialOf(holder: string): string {
+  return `01${createHash('sha256').update(holder).digest('hex').slice(0, 32).toUpperCase()}`;
 }
 
 /** On demand: few commands need it. It fails to load without the polyfill. */
