@@ -110,9 +110,10 @@ describe('terraformBelow', () => {
   });
 
   it('looks at the processes of this machine', async () => {
-    const child = spawn('sh', ['-c', 'read line; exit 0'], { stdio: ['pipe', 'ignore', 'ignore'] });
+    const child = spawn('sh', ['-c', 'echo; read line; exit 0'], { stdio: ['pipe', 'pipe', 'ignore'] });
     try {
-      await once(child, 'spawn');
+      // at the event spawn, Linux may not have set up its command line yet
+      await once(child.stdout, 'data');
       expect(terraformBelow(process.pid, 'sh').map(({ pid }) => pid)).toContain(child.pid);
     } finally {
       child.stdin.end();
