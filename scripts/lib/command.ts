@@ -4,6 +4,7 @@ import { constants } from 'node:os';
 import { SettingsError } from '../../cluster/settings/checks.js';
 import { fileProblem } from '../../base/file-problem.mjs';
 import { InterruptedError, messageOf, UserError } from './errors.js';
+import { printError } from './hook-errors.mjs';
 import { withSourceFrames } from './source-frames.mjs';
 
 /**
@@ -16,18 +17,23 @@ export async function main(work: () => Promise<number | undefined> | number | un
     process.exitCode = (await work()) ?? 0;
   } catch (error) {
     process.exitCode = error instanceof InterruptedError ? statusOf({ exitCode: null, signal: error.signal }) : 1;
-    console.error(explain(error));
+    explain(error);
   }
 }
 
-/** A message for an error that the user can fix, or a stack trace for a bug. */
-function explain(error: unknown): string {
-  if (error instanceof SettingsError) return error.mistakes.map((mistake) => `error: ${mistake}`).join('\n');
-  if (error instanceof UserError) return `error: ${error.message}`;
-  if (!(error instanceof Error)) return `error: ${messageOf(error)}`;
-  const problem = fileProblem(error);
-  if (problem !== undefined) return `error: ${problem}`;
-  return withSourceFrames(error.stack ?? error.message);
+/** Prints a message for an error that the user can fix, or a stack trace for a bug. */
+function explain(error: unknown): void {
+  if (error instanceof SettingsError) {
+    for (const mistake of error.mistakes) printError(mistake);
+  } else if (error instanceof UserError) {
+    printError(error.message);
+  } else if (error instanceof Error) {
+    const problem = fileProblem(error);
+    if (problem === undefined) console.error(withSourceFrames(error.stack ?? error.message));
+    else printError(problem);
+  } else {
+    printError(messageOf(error));
+  }
 }
 
 /** The exit status of a child process. As in the shell, death by signal n is 128 + n. */

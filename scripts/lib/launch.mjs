@@ -8,6 +8,7 @@ import { parseEnvText } from '../../base/env-syntax.mjs';
 import { fileProblem } from '../../base/file-problem.mjs';
 import { SetupError } from '../../base/setup-error.mjs';
 import { readTextFile } from '../../base/text-file.mjs';
+import { printError } from './hook-errors.mjs';
 import { withSourceFrames } from './source-frames.mjs';
 
 /**
@@ -41,7 +42,7 @@ export async function reportingMistakes(work) {
   } catch (error) {
     const message = error instanceof SetupError ? error.message : fileProblem(error);
     if (message === undefined) throw error;
-    console.error(`error: ${message}`);
+    printError(message);
     process.exitCode = 1;
   }
 }

@@ -10,6 +10,7 @@ import { forgetChecksums, withoutForeign } from '../../base/terraform-run.mjs';
 import { oldestVersion } from '../../base/requirements.mjs';
 import { hasColours } from './progress.js';
 import { UserError } from './errors.js';
+import { hookErrorsVariable, takeHookErrors } from './hook-errors.mjs';
 import { runToCompletion, type Ended } from './interruption.js';
 import { clusterDirectory, isInstalled, makePrivateDirectory, programDirectory, projectDirectory } from './paths.js';
 import type { Shell } from './shell.js';
@@ -127,6 +128,8 @@ export async function runStacks(
   if (settings.dockerProvider === 'embedded') forgetChecksums(outdir);
   const log = join(stateDirectory(settings.prefix), 'cdktf.log');
   const transcript = openTranscript(resolve(projectDirectory, log));
+  const errors = join(clusterDirectory(settings.prefix), 'hook-errors');
+  rmSync(errors, { force: true });
   const ended = await runToCompletion(
     {
       program: process.execPath,
@@ -135,6 +138,7 @@ export async function runStacks(
       env: {
         ...projectEnvironment(projectDirectory),
         ...terraformEnvironment(program, false),
+        [hookErrorsVariable]: errors,
       },
       terraform: program,
       output: (line) => {
@@ -144,5 +148,6 @@ export async function runStacks(
     },
     console.error,
   );
-  return { ...ended, log, cause: ended.status === 0 ? '' : transcript.excerpt() };
+  const cause = takeHookErrors(errors).join('\n') || transcript.excerpt();
+  return { ...ended, log, cause: ended.status === 0 ? '' : cause };
 }

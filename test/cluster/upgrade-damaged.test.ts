@@ -78,7 +78,8 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
   it(
     'is upgraded after the repair that it prints, also while it grows, and has every row on every server',
     async () => {
-      expect([...new Set(refusal.match(/(?<=^ +)npm run reinit .*$/gm))]).toEqual([`npm run reinit -- ${damaged}`]);
+      const advised = new Set(refusal.match(/(?<=^ +)npm run reinit .*$/gm));
+      expect([...advised], refusal).toEqual([`npm run reinit -- ${damaged}`]);
       const { status: ended, output: printed } = await project.npm('reinit', damaged);
       expect(ended, printed).toBe(0);
       expect((await run('docker', ['logs', damaged])).output).toContain('the data is a new copy');

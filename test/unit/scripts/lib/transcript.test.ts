@@ -35,24 +35,6 @@ describe('a transcript', () => {
     expect(transcriptOf('Initializing', `\x1b[31m${line}\x1b[0m`, 'why').excerpt()).toBe(`${line.trim()}\nwhy`);
   });
 
-  it('quotes only the errors of hooks when one failed, each once', () => {
-    const of = (hook: string, text: string) => `cluster  terraform_data.${hook} (local-exec): ${text}`;
-    const transcript = transcriptOf(
-      of('guard', '✗ ports are free (1s)'),
-      of('guard', 'error: nothing was created: port 1 is in use'),
-      of('check1', '  waiting for two-primary'),
-      of('guard', '       port 2 is in use'),
-      of('guard', 'ended'),
-      of('guard', '       and nothing of that'),
-      of('check1', 'error: nothing was created: port 3 is in use'),
-      of('check2', 'error: nothing was created: port 3 is in use'),
-      '│ Error: local-exec provisioner error',
-    );
-    expect(transcript.excerpt()).toBe(
-      'nothing was created: port 1 is in use\n       port 2 is in use\nnothing was created: port 3 is in use',
-    );
-  });
-
   it('quotes an error from before Terraform began', () => {
     const refused = ['nodes = "2.5": not whole', 'prefix = "A": has capital letters'];
     expect(transcriptOf(...refused).excerpt()).toBe(refused.join('\n'));
