@@ -57,6 +57,15 @@ export function isActive({ state }: Machine): boolean {
   return state === 'active';
 }
 
+export function isLost({ state }: Pick<Machine, 'state'>): boolean {
+  return state === 'lost';
+}
+
+/** The machines that are expected to answer. */
+export function withoutLost<T extends Pick<Machine, 'state'>>(machines: readonly T[] = []): T[] {
+  return machines.filter((machine) => !isLost(machine));
+}
+
 /** The name of what each machine has one of. Without a machine it is `name` itself. */
 export function onMachine(name: string, id: number | undefined): string {
   return id === undefined ? name : `${name}-${id}`;

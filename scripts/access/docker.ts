@@ -1,7 +1,7 @@
 /** A cluster's objects in Docker, over all its engines. */
 import * as z from 'zod';
 import { portOf, portsInside, publishedEndpoint, type Endpoint } from '../../cluster/endpoints.js';
-import { endpointLabel, healthLabel, type Machine } from '../../cluster/hosts.js';
+import { endpointLabel, healthLabel, isLost, type Machine } from '../../cluster/hosts.js';
 import {
   clusterLabel,
   definitionLabel,
@@ -222,7 +222,7 @@ export async function listCluster(prefix: string, { engines, machines }: Engines
   const exporters = parts.flatMap(({ exporter }) => exporter ?? []);
   const viewOf = (machine: Machine): MachineView => {
     const own = unreachable.find(({ engine }) => engine.machine?.id === machine.id);
-    const problem = machine.state === 'lost' ? lostText(machine) : own?.problem;
+    const problem = isLost(machine) ? lostText(machine) : own?.problem;
     return { ...machine, ...(problem !== undefined && { problem }) };
   };
   const found = {

@@ -1,6 +1,6 @@
 /** Which engines a cluster runs on, and which of them has what. Nothing else decides that. */
 import type { Endpoint } from '../../cluster/endpoints.js';
-import { isActive, machineIdOf, machineName, type Machine } from '../../cluster/hosts.js';
+import { isActive, isLost, machineIdOf, machineName, type Machine } from '../../cluster/hosts.js';
 import { declaredMachines } from './declared-machines.js';
 import { Engine } from './engine.js';
 import { absentTransport, sshTransport } from './ssh-transport.js';
@@ -38,11 +38,7 @@ export function enginesFor(
   if (machines === undefined) return openEngines(localEngine());
   const all = machines.map((machine) => {
     const name = machineName(machine);
-    return new Engine(
-      name,
-      machine.state === 'lost' ? absentTransport(lostText(machine)) : transportTo(machine),
-      machine,
-    );
+    return new Engine(name, isLost(machine) ? absentTransport(lostText(machine)) : transportTo(machine), machine);
   });
   const inState = (state: Machine['state']) => all.filter(({ machine }) => machine?.state === state);
   const absent = (name: string, problem: string) => new Engine(name, absentTransport(problem));

@@ -1,4 +1,5 @@
 /** Gets the secrets from the running servers. secrets.json is their cache, and serves when no server can tell. */
+import { withoutLost } from '../../cluster/hosts.js';
 import { fileProblem } from '../../base/file-problem.mjs';
 import { containerName } from '../../cluster/topology.js';
 import { systemClock, type Clock } from '../lib/clock.js';
@@ -56,7 +57,7 @@ async function askServers(docker: Docker, prefix: string, patience: Patience) {
   const { deadline, withVerifiers = true, volumes, image } = patience;
   const objects = await answeringObjects(prefix, docker);
   const { containers, machines = [] } = objects;
-  const doubts = machines.flatMap(({ state, problem }) => (state === 'lost' ? [] : (problem ?? [])));
+  const doubts = withoutLost(machines).flatMap(({ problem }) => problem ?? []);
   const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
   const command = readingCommand(withVerifiers);
   const outcomes = await Promise.all(

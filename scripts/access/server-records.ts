@@ -7,6 +7,7 @@
  * Only a shell is needed, so this works with the images of all releases. Writers hold the cluster's lock.
  */
 import * as z from 'zod';
+import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
 import { UserError } from '../lib/errors.js';
 import { UnreachableError, type DockerOutcome } from './docker-errors.js';
@@ -129,7 +130,7 @@ interface Survey {
 
 async function survey(prefix: string, docker: Docker, wanted: 'majority' | 'all'): Promise<Survey> {
   const objects = await answeringObjects(prefix, docker);
-  const machines = objects.machines?.filter(({ state }) => state !== 'lost') ?? [];
+  const machines = withoutLost(objects.machines);
   const silent = machines.flatMap(({ problem }) => problem ?? []);
   const volumes = serverVolumes(prefix, objects);
   // a machine without a volume may have lost one that was in a majority

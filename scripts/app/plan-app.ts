@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { providerVariables } from '../../base/provider-engine.mjs';
-import { machinesOf } from '../../cluster/hosts.js';
+import { isLost, machinesOf } from '../../cluster/hosts.js';
 import type { DeclaredCluster } from '../../cluster/inventory.js';
 import { reportsLoss } from '../../cluster/marker.js';
 import { Engine } from '../access/engine.js';
@@ -110,14 +110,14 @@ function expectCluster(json: string, { name }: Stack): void {
 }
 
 function hasLostMachine(cluster: DeclaredCluster): boolean {
-  return machinesOf(cluster)?.some(({ state }) => state === 'lost') === true;
+  return machinesOf(cluster)?.some(isLost) === true;
 }
 
 /** Terraform cannot refresh without the engines, and would say so only in the provider's words. */
 async function firstUnreachable(clusters: readonly DeclaredCluster[]): Promise<string | undefined> {
   const problems = clusters.map(async (cluster) => {
     const machines = machinesOf(cluster);
-    if (machines?.every(({ state }) => state === 'lost')) return undefined;
+    if (machines?.every(isLost)) return undefined;
     const local = () =>
       new Engine('Docker', localTransport($, { ...process.env, ...providerVariables(cluster.engine) }));
     return whyUnreachable(machines ? enginesFor(cluster.prefix, machines) : openEngines(local()), engineLimit);

@@ -1,4 +1,5 @@
 /** Makes the pools follow a change of a role. PgBouncer keeps clients, server connections, defaults and keys of its own. */
+import { withoutLost } from '../../cluster/hosts.js';
 import { commandName } from '../../base/commands.mjs';
 import { answeringObjects } from '../access/docker.js';
 import type { Live } from '../access/open.js';
@@ -26,7 +27,7 @@ export async function readPoolers({ prefix, docker, clock }: Live): Promise<Pool
   const { poolers = [], machines = [] } = await answeringObjects(prefix, docker);
   const containers = poolers.filter(({ status }) => ['running', 'paused'].includes(status)).map((one) => one.container);
   // each machine has poolers, or none has
-  const silent = poolers.length === 0 ? [] : machines.filter(({ state }) => state !== 'lost');
+  const silent = poolers.length === 0 ? [] : withoutLost(machines);
   return { docker, clock, containers, problems: silent.flatMap(({ problem }) => problem ?? []) };
 }
 

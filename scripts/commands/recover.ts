@@ -1,7 +1,7 @@
 /** npm run recover: the last resort when no majority can come back. Restarts from the server with the newest data. */
 import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
-import { machineName } from '../../cluster/hosts.js';
+import { isLost, machineName } from '../../cluster/hosts.js';
 import { clusterTopology } from '../../cluster/topology.js';
 import { withAppSettings } from '../app/find-cluster.js';
 import { openCommand, serverArgument } from '../lib/command-line.js';
@@ -61,7 +61,7 @@ export async function run(): Promise<number> {
     }
     const declared = await withAppSettings(settings, ['nodes', 'postgresPort', 'raftPort', 'backup']);
     const cluster = { ...clusterTopology(declared), backup: declared.backup };
-    const lost = view.machines?.filter(({ state }) => state === 'lost').map(machineName) ?? [];
+    const lost = view.machines?.filter(isLost).map(machineName) ?? [];
     if (lost.length > 0)
       report.note(
         `warning: keep ${lost.join(', ')} off the network until wiped: a majority of the old group would accept writes again, until it reaches a recovered server`,

@@ -1,4 +1,5 @@
 /** npm run verify: checks that all servers hold the same, intact data. */
+import { withoutLost } from '../../cluster/hosts.js';
 import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { withCancellation } from '../lib/cancellation.js';
@@ -35,7 +36,7 @@ export async function run(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   return withLive(settings, async (live) => {
     const { containers, machines = [] } = await answeringObjects(settings.prefix, live.docker);
-    if (containers.length === 0 && machines.every(({ state, problem }) => state === 'lost' || problem === undefined)) {
+    if (containers.length === 0 && withoutLost(machines).every(({ problem }) => problem === undefined)) {
       console.error(noClusterMessage(settings));
       return statuses.noCluster;
     }

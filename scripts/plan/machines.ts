@@ -1,5 +1,5 @@
 /** What a deploy means for the machines of `hosts`, and what they mean for it. Pure. */
-import { isActive, machineName, type Machine } from '../../cluster/hosts.js';
+import { isActive, isLost, machineName, type Machine } from '../../cluster/hosts.js';
 import { toleratedFailures } from '../../cluster/quorum.js';
 import { whyLostForGood, isHeard, lostAdvice } from '../status/machine-advice.js';
 import { count, list } from './format.js';
@@ -9,7 +9,7 @@ import { finding, refused, stopsAt, type Facts, type Finding, type ReviewInput, 
 export function silentMachines(situation: Situation): (Machine & { readonly problem: string })[] {
   const machines = situation.kind === 'live' ? situation.view.machines : undefined;
   return (machines ?? []).flatMap(({ problem, ...machine }) =>
-    problem === undefined || machine.state === 'lost' ? [] : [{ ...machine, problem }],
+    problem === undefined || isLost(machine) ? [] : [{ ...machine, problem }],
   );
 }
 
@@ -35,8 +35,7 @@ export function machineWarnings(input: ReviewInput): Finding[] {
   const going = machines.filter(({ id }) => changes.nodes.some((node) => node.id === id && node.action === 'removed'));
   const ofGoing = going.map((machine) => {
     const name = machineName(machine);
-    if (machine.state !== 'lost')
-      return finding(`Applications on ${name} lose the cluster's network and all that is on it.`);
+    if (!isLost(machine)) return finding(`Applications on ${name} lose the cluster's network and all that is on it.`);
     if (situation.kind === 'live' && isHeard(situation.view, machine.id)) {
       const text = `The server on ${name} still runs, although that is marked lost: shut the machine down, or mark it leaving instead.`;
       const leads = situation.view.nodes.some(({ raft }) => raft.available && raft.leaderId === machine.id);

@@ -5,7 +5,7 @@
 import type { Duplex } from 'node:stream';
 import * as z from 'zod';
 import type { Endpoint } from '../../cluster/endpoints.js';
-import { machineName } from '../../cluster/hosts.js';
+import { machineName, withoutLost } from '../../cluster/hosts.js';
 import { within } from '../lib/clock.js';
 import type { ClusterObjects } from '../access/docker.js';
 import type { ClusterView } from '../access/view.js';
@@ -36,7 +36,7 @@ export async function readLostServers(
   const { machines = [], nodes } = view;
   const systems = nodes.flatMap(({ postgres }) => (postgres.accepting ? [postgres.systemIdentifier] : []));
   // a replacement may have the same address
-  const isTaken = (address: string) => machines.some((one) => one.state !== 'lost' && one.address === address);
+  const isTaken = (address: string) => withoutLost(machines).some((one) => one.address === address);
   const lost = machines.filter(({ id, state, address }) => state === 'lost' && !isTaken(address) && !isHeard(view, id));
   const asked = lost.map(async ({ id, address: host }) => {
     const answers = await Promise.all(

@@ -1,6 +1,6 @@
 /** What to tell about a machine of `hosts` that cannot be asked, and about commands on one that can. Pure. */
 import { commandName } from '../../base/commands.mjs';
-import { machineName, sshTarget, type Machine } from '../../cluster/hosts.js';
+import { isLost, machineName, sshTarget, withoutLost, type Machine } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
 import { maximumNodes } from '../../cluster/topology.js';
 import { dockerAt } from '../access/docker-errors.js';
@@ -15,7 +15,7 @@ export function dockerFor({ machines }: { readonly machines?: readonly Machine[]
 export function lostAdvice(machines: readonly Machine[], ids: readonly number[]): string {
   const marked = machines.map((one): Machine => (ids.includes(one.id) ? { ...one, state: 'lost' } : one));
   const hosts = JSON.stringify(Object.fromEntries(marked.map((one) => [one.id, asWritten(one)])));
-  const countIn = (all: readonly Machine[]) => all.filter(({ state }) => state !== 'lost').length;
+  const countIn = (all: readonly Machine[]) => withoutLost(all).length;
   const gone = `if ${ids.length === 1 ? `machine ${ids.join()} is` : `machines ${ids.join(', ')} are`} gone for good`;
   if (countIn(marked) === 0)
     return `${gone}, restore a backup with these hosts and new machines under other ids: ${hosts}`;
@@ -63,7 +63,7 @@ export function unreachableProblem(view: ClusterView, { id, postgres }: NodeView
   const machine = machines.find((one) => one.id === id);
   const cause = postgres.accepting ? '' : postgres.problem;
   if (machine === undefined) return `${cause}; give this command the hosts of the last deploy`;
-  if (machine.state === 'lost') {
+  if (isLost(machine)) {
     return isHeard(view, id) ? stillRunning(machine) : `${cause}; the next deploy removes its server from the cluster`;
   }
   if (isHeard(view, id)) return `${cause}. The other servers still hear it, so the machine is not lost`;

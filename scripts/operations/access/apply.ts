@@ -1,6 +1,7 @@
 /** Brings an access policy into force on the servers and the poolers. It can be interrupted and repeated. */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { withoutLost } from '../../../cluster/hosts.js';
 import { withLock } from '../../../base/lock.mjs';
 import { accessPolicySchema, hasRules, noRules, rangesOf, type AccessPolicy } from '../../../cluster/access.js';
 import { common, covers } from '../../../cluster/address-ranges.js';
@@ -86,7 +87,7 @@ async function survey({ prefix, docker }: Cluster, objects: ClusterObjects, serv
   if (servers !== undefined) return askAccess(servers, docker);
   const all = serverVolumes(prefix, objects).map(({ id }) => containerName(prefix, id));
   const answers = await askAccess(all, docker);
-  const machines = objects.machines?.filter(({ state }) => state !== 'lost') ?? [];
+  const machines = withoutLost(objects.machines);
   return { ...answers, silent: [...answers.silent, ...machines.flatMap(({ problem }) => problem ?? [])] };
 }
 

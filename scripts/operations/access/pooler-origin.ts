@@ -1,5 +1,6 @@
 /** Finds out where a server sees the poolers' connections come from. */
 import * as z from 'zod';
+import { withoutLost } from '../../../cluster/hosts.js';
 import { normalized, without } from '../../../cluster/address-ranges.js';
 import { networkName } from '../../../cluster/topology.js';
 import type { Docker } from '../../access/docker.js';
@@ -16,7 +17,7 @@ export async function readPoolerOrigin(prefix: string, docker: Docker): Promise<
     activeEngines(docker).engines.map(async (engine) => containerRanges(network, engine)),
   );
   // a lost machine gets no new list, so its poolers must not be trusted if it returns
-  const machines = docker.machines?.filter(({ state }) => state !== 'lost') ?? [];
+  const machines = withoutLost(docker.machines);
   // a pooler has its own address at the server of its machine, and that of the machine at the others
   const ranges = normalized([...inside.flat(), ...machines.map(({ address }) => address)]);
   if (docker.machines !== undefined) return { ranges };

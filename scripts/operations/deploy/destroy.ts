@@ -1,6 +1,6 @@
 /** Removes a cluster and all its resources. Shared by npm run destroy and npx pgraft_cluster --destroy. */
 import { commandName } from '../../../base/commands.mjs';
-import { machineName } from '../../../cluster/hosts.js';
+import { isLost, machineName } from '../../../cluster/hosts.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { stalePath, statePath } from '../../../cluster/state-path.js';
 import { refuseWhileAttached } from '../../preflight/attached.js';
@@ -103,7 +103,7 @@ async function remove(
         removalCommands(left).join(' && '),
     );
   }
-  for (const machine of docker.machines?.filter(({ state }) => state === 'lost') ?? []) {
+  for (const machine of docker.machines?.filter(isLost) ?? []) {
     progress.print(
       `warning: ${machineName(machine)} is marked lost and was not asked; its disk may still have the data`,
     );

@@ -1,7 +1,7 @@
 /** Finds what a machine has kept from an earlier time in the cluster, as one does that was given up as lost. */
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { machineIdOf, machineName } from '../../../cluster/hosts.js';
+import { isLost, machineIdOf, machineName } from '../../../cluster/hosts.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
 import { changeRecord, isFirstDeployUnfinished } from '../../state/deploy-record.js';
@@ -27,7 +27,7 @@ export interface Known {
 export function recordGivenUp({ prefix, machines }: HookCluster, ends: readonly End[]): void {
   if (machines === undefined) return;
   const { givenUp = [] } = readRecord(recordPath(projectDirectory, prefix));
-  const lost = machines.filter(({ state }) => state === 'lost').map(({ id }) => id);
+  const lost = machines.filter(isLost).map(({ id }) => id);
   const kept = givenUp.filter((id) => !ends.some(({ machine, isNew }) => isNew && machine.id === id));
   const all = [...new Set([...kept, ...lost])];
   changeRecord(prefix, { givenUp: all.length === 0 ? undefined : all });

@@ -1,6 +1,6 @@
 /** Decides whether a member can be removed now, and which server takes over as leader. Pure. */
 import { commandName } from '../../../base/commands.mjs';
-import { isActive } from '../../../cluster/hosts.js';
+import { isActive, isLost } from '../../../cluster/hosts.js';
 import { fewestLeft, majority } from '../../../cluster/quorum.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, votersOf } from '../../status/health.js';
@@ -37,7 +37,7 @@ export function whyMarkedMustStay(
 ): string | undefined {
   const { machines = [], members } = view;
   if (members.length === 0) return undefined;
-  const lost = machines.filter(({ state }) => state === 'lost');
+  const lost = machines.filter(isLost);
   const ids = lost.map(({ id }) => id);
   const hopeless = whyLostForGood(votersOf(view), ids);
   // a leader is removed only after a switchover, which has to ask it

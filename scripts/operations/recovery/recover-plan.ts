@@ -1,4 +1,5 @@
 /** Chooses the server from which a cluster without a majority is recovered. When in doubt, it stops. Pure. */
+import { withoutLost } from '../../../cluster/hosts.js';
 import { commandName } from '../../../base/commands.mjs';
 import { majority } from '../../../cluster/quorum.js';
 import { dockerAt } from '../../access/docker-errors.js';
@@ -172,7 +173,7 @@ function obstacleOf({ servers, machines = [], followed }: Survey): string | unde
 
 /** Machines that do not answer us may be a majority that serves clients. Only the operator can say that they are lost. */
 function unseenObstacle(servers: readonly Surveyed[], machines: readonly MachineView[]): string | undefined {
-  const silent = machines.filter(({ state, problem }) => state !== 'lost' && problem !== undefined);
+  const silent = withoutLost(machines).filter(({ problem }) => problem !== undefined);
   if (silent.length > 0) {
     const lines = [
       'nothing was changed: a machine that does not answer may still serve clients, or have the newest data',

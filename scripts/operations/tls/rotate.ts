@@ -1,6 +1,6 @@
 /** Gives a running cluster a new key and certificate for the same names. */
 import { commandName } from '../../../base/commands.mjs';
-import { machineName } from '../../../cluster/hosts.js';
+import { machineName, withoutLost } from '../../../cluster/hosts.js';
 import { dueAt, firstIn, namesOf } from '../../../cluster/certificates.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -52,7 +52,9 @@ export async function rotateTls(
     throw new UserError(`cluster ${prefix} has a certificate of yours; replace the files that tls names, then deploy`);
   const missed = [
     ...containersOf(objects).flatMap((one) => (one.status === 'running' ? [] : one.container)),
-    ...(objects.machines ?? []).filter((one) => one.state !== 'lost' && one.problem !== undefined).map(machineName),
+    ...withoutLost(objects.machines)
+      .filter((one) => one.problem !== undefined)
+      .map(machineName),
   ];
   if (newAuthority && missed.length > 0) {
     const fix = `see ${commandName('status')}`;
