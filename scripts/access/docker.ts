@@ -74,9 +74,7 @@ export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgr
   readonly sessionChoice?: string;
   /** Pool size: server connections for each role and database. */
   readonly connections: number;
-  /** Source IP address of its server connections; undefined while it is not running. */
-  readonly address: string | undefined;
-  /** All that it has, on every network and with IPv6. @default - it is not running */
+  /** Its IP addresses on every network; its server connections come from the first. @default - it is not running */
   readonly addresses?: readonly string[];
 }
 
@@ -331,7 +329,7 @@ function pooler(one: z.infer<typeof inspected>): Pooler {
   const postgres = publishedAt(one, portsInside.pool);
   const networks = Object.values(one.NetworkSettings.Networks ?? {});
   const addresses = networks.flatMap((network) => [network?.IPAddress || [], network?.GlobalIPv6Address || []].flat());
-  const place = { address: addresses[0], ...(addresses.length > 0 && { addresses }) };
+  const place = addresses.length > 0 && { addresses };
   const leads = one.Config.Labels[poolerLabel] === 'standby' ? 'standby' : 'primary';
   const size = one.Config.Env?.flatMap((variable) => /^PGRAFT_POOL_SIZE=(\d+)$/.exec(variable)?.[1] ?? [])[0];
   const published = publishedAt(one, portsInside.session);

@@ -68,7 +68,7 @@ async function backendsOf(
   try {
     const { ok, stdout, problem } = await docker.exec(pooler.container, command, { deadline: deadlines.command });
     // An older pooler lacks the command. It has no session address either, so all sessions from its address are the pool's.
-    const address = problem.includes('unknown command') ? pooler.address : undefined;
+    const address = problem.includes('unknown command') ? pooler.addresses?.[0] : undefined;
     return { processes: ok ? (stdout.match(/\d+/g) ?? []) : [], address };
   } catch (error) {
     if (pooler.machine === undefined || !(error instanceof UnreachableError)) throw error;

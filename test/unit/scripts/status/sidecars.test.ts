@@ -21,7 +21,7 @@ const pooler = (changes: Partial<Pooler> = {}): Pooler => ({
   leads: 'primary',
   status: 'running',
   postgres: { host: '127.0.0.1', port: 6432 },
-  address: '172.18.0.9',
+  addresses: ['172.18.0.9'],
   connections: 20,
   ...changes,
 });

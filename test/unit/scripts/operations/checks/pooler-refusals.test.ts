@@ -10,7 +10,6 @@ function moves([pool, session, choice]: Ports, [port, sessionPort, sessionChoice
     ...common,
     status: 'running',
     connections: 20,
-    address: undefined,
     postgres: { host: '127.0.0.1', port: pool },
     ...(session !== undefined && { session: { host: '127.0.0.1', port: session } }),
     ...(choice !== undefined && { sessionChoice: choice }),

@@ -15,7 +15,7 @@ const pooler = (leads: Pooler['leads']): Pooler => ({
   leads,
   status: 'running',
   postgres: undefined,
-  address: '172.18.0.9',
+  addresses: ['172.18.0.9'],
   connections: 20,
 });
 

@@ -12,7 +12,7 @@ import { healthyView, ok, silentReport } from '../../fakes.js';
 const poolers = [1, 2, 3].flatMap((machine) =>
   (['primary', 'standby'] as const).map((leads): Pooler => {
     const container = `pgraft-${leads === 'primary' ? 'rw' : 'ro'}-${machine}`;
-    return { container, machine, leads, status: 'running', postgres: undefined, address: '', connections: 20 };
+    return { container, machine, leads, status: 'running', postgres: undefined, connections: 20 };
   }),
 );
 

@@ -20,7 +20,7 @@ const own = { ...(await issued({ names: ['*.example.com'] })), links: 'require',
 const users = { ...own, authorityKey: undefined };
 
 async function naming(host: string, state: Parameters<typeof readNaming>[2]) {
-  const pooler = { container: 'pgraft-rw-1', status: 'running', leads: 'primary', address: undefined } as const;
+  const pooler = { container: 'pgraft-rw-1', status: 'running', leads: 'primary' } as const;
   const objects: ClusterObjects = {
     ...{ containers: [], volumes: [], networks: [], machines: threeMachines },
     poolers: [{ ...pooler, connections: 20, postgres: { host, port: 6432 } }],

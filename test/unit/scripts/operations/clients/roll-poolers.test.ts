@@ -24,7 +24,7 @@ let state = '';
 
 /** The poolers of machine 3 are stopped. @param meanwhile runs when it has to wait @returns whether it had to */
 async function prepare(machine: number, meanwhile: () => unknown = () => undefined, expectRun = () => undefined) {
-  const common = { leads: 'primary', postgres: undefined, address: undefined, connections: 20 } as const;
+  const common = { leads: 'primary', postgres: undefined, connections: 20 } as const;
   const poolers = ['running', 'running', 'exited'].map((status, index) => ({
     ...{ ...common, status },
     ...{ machine: index + 1, container: `pgraft-rw-${index + 1}` },

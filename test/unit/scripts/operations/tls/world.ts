@@ -50,7 +50,7 @@ export class World {
   /** @param isFormed it has clients, and its servers depend on each other */
   constructor(private isFormed = true) {
     if (isFormed) markFormed();
-    const running = { status: 'running', postgres: undefined, address: undefined, connections: 20 };
+    const running = { status: 'running', postgres: undefined, connections: 20 };
     const companions = {
       poolers: [{ ...running, container: 'pgraft-rw', leads: 'primary' }],
       exporter: { container: 'pgraft-exporter', status: 'running', host: undefined, port: undefined },
