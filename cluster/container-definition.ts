@@ -96,6 +96,7 @@ function environment(spec: NodeSpec, settings: ClusterSettings): string[] {
     `PGRAFT_POSTGRES_SETTINGS=${postgresConfLines(splitPostgresSettings(settings.postgresSettings).restart)}`,
     ...(settings.logicalReplication === true ? ['PGRAFT_LOGICAL_REPLICATION=on'] : []),
     ...(settings.maxConsumers === undefined ? [] : [`PGRAFT_MAX_CONSUMERS=${settings.maxConsumers}`]),
+    ...(settings.maxCopyRate === undefined ? [] : [`PGRAFT_MAX_COPY_RATE=${settings.maxCopyRate}`]),
     ...machineEnvironment(spec),
   ];
 }

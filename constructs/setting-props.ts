@@ -98,6 +98,12 @@ export interface PgraftSettings {
    */
   readonly maxConsumers?: number | undefined;
   /**
+   * MB a second at which a clone, a rewind or a restore may copy data: 5 to 1000. A change replaces the servers one by
+   * one.
+   * @default - no limit
+   */
+  readonly maxCopyRate?: number | undefined;
+  /**
    * Roles by name, each with a generated password. A role that is not listed is left alone.
    * @default - none
    */

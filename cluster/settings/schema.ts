@@ -204,6 +204,16 @@ const entries = {
     see: '../guide/change-streams.md#how-many-consumers',
     review: inVariable('PGRAFT_MAX_CONSUMERS', 'unset'),
   },
+  maxCopyRate: {
+    variable: 'PGRAFT_MAX_COPY_RATE',
+    schema: wholeNumber(5, 1000, 'the rate in MB a second').optional(),
+    form: asNumber,
+    description:
+      'MB a second at which a clone, a rewind or a restore may copy data: 5 to 1000. A change replaces the servers one by one',
+    propDefault: 'no limit',
+    see: '../guide/operate.md#limit-the-rate-of-copies',
+    review: inVariable('PGRAFT_MAX_COPY_RATE', 'no limit'),
+  },
   roles: {
     variable: 'PGRAFT_ROLES',
     schema: rolesSettings,

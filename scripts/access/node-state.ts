@@ -21,6 +21,8 @@ const schema = z.object({
   system_identifier: z.string(),
   /** What it waits for, or why it refused. */
   message: z.string().transform(serverMessage),
+  /** The bytes that a running clone or rewind has copied; the message then has its rate too. Older images do not report it. */
+  copied: z.coerce.number().optional().catch(undefined),
   /** A persistent reason why the node finds no primary. Older images do not report it. */
   obstacle: z.enum(['password', 'permission', 'refusal', 'connections']).optional().catch(undefined),
 });

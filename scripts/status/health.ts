@@ -150,8 +150,9 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
   return undefined;
 }
 
-/** ` (3.2 GiB so far)` while its data is copied. */
-function copiedPhrase({ nodes }: ClusterView, { name }: NodeView): string {
+/** ` (3.2 GiB so far)` while its data is copied, unless its own message tells. */
+function copiedPhrase({ nodes }: ClusterView, { name, entryPoint }: NodeView): string {
+  if (entryPoint?.asked === true && entryPoint.state.copied !== undefined) return '';
   const copies = nodes.flatMap(({ postgres }) => (postgres.accepting ? (postgres.copies ?? []) : []));
   const copy = copies.find((one) => one.name === name);
   return copy === undefined ? '' : ` (${sizeText(copy.bytes)} so far)`;

@@ -75,8 +75,10 @@ function progressOf(view: ClusterView, { name, postgres, entryPoint }: NodeView)
   const copied = copies.filter((copy) => copy.name === name).map(({ bytes }) => `${name} ${bytes}`);
   const completed = postgres.accepting && streams.some((stream) => stream.name === name && stream.incomplete === true);
   const recovers = entryPoint?.asked === true && entryPoint.state.reason === 'replaying';
+  const written = entryPoint?.asked === true ? entryPoint.state.copied : undefined;
   return [
     ...copied,
+    ...(written === undefined ? [] : [`${name} ${written}`]),
     ...(completed ? [`${name} ${postgres.replayedLsn}`] : []),
     ...(recovers ? [`${name} ${entryPoint.state.message}`] : []),
   ];

@@ -38,10 +38,12 @@ copy_data() {
   clones="$(clones_in_a_row)"
   ((clones == 0)) || note "$(copying "$1" "$2")"
   PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options -c wal_sender_timeout=60s" LC_ALL=C pg_basebackup --pgdata "$new_data_dir" --wal-method stream "${slot[@]}" --checkpoint fast \
-    --no-password --label "clone of $PGRAFT_NAME" --dbname "$(member_connection "$1" "$2")" 2>"$copy_output_file" &
+    --no-password --label "clone of $PGRAFT_NAME" --dbname "$(member_connection "$1" "$2")" \
+    --progress ${max_copy_rate:+--max-rate "${max_copy_rate}M"} 2>"$copy_output_file" &
   local copier=$!
   keep_reserve "$copier" || status=1
   wait "$copier" 2>/dev/null || status=$?
+  drop_progress "$copy_output_file"
   cat "$copy_output_file" >&2
   if ((status != 0)); then
     problem="$(copy_problem)"
@@ -111,12 +113,7 @@ source_size() {
 # so a copy that reaches the reserve is stopped and removed. The next one needs more room than this one took.
 keep_reserve() {
   local copied streamers=()
-  while true; do
-    tick
-    is_alive "$1" || return 0
-    measure_room
-    ((free_bytes >= reserve_bytes)) || break
-  done
+  ! watch_copy "$1" "$copy_output_file" || return 0
   kill -STOP "$1" 2>/dev/null || return 0 # it has just ended
   read -r -a streamers 2>/dev/null <"/proc/$1/task/$1/children" || true
   kill -KILL "$1" "${streamers[@]}" 2>/dev/null || true # its WAL streamer would outlive it

@@ -18,6 +18,7 @@ require_environment() {
     fail "PGRAFT_LOGICAL_REPLICATION is '$PGRAFT_LOGICAL_REPLICATION'; set it to on, or remove it"
   [[ "${PGRAFT_MAX_CONSUMERS:-1}" =~ ^([1-9][0-9]{0,2}|1000)$ ]] ||
     fail "PGRAFT_MAX_CONSUMERS is '$PGRAFT_MAX_CONSUMERS'; set it to a number from 1 to 1000, or remove it"
+  check_copy_rate
   check_addresses
 }
 

@@ -65,6 +65,7 @@ crashes_file="$socket_dir/pgraft-node.crashes"
 exit_cause_file="$socket_dir/pgraft-node.cause"      # why the last run ended; the extension writes it
 copy_output_file="$socket_dir/pgraft-node.copy"      # output of a running or failed pg_basebackup
 copy_size_file="$socket_dir/pgraft-node.size"        # least size of a copy, after one was stopped for lack of room
+progress_file="$socket_dir/pgraft-node.progress"     # of a running clone or rewind (progress.sh)
 backups_file="$socket_dir/pgraft-node.backups"       # cached output of pgbackrest info
 backup_failure_file="$socket_dir/pgraft-node.backup" # why backups fail; removed when they work again
 archive_spool_dir="$node_root/var/spool/pgbackrest/archive/pgraft/out" # an .ok file for each archived segment

@@ -83,7 +83,7 @@ fetch_backup() {
   [[ "$1" == 'backup '* ]] || target+=(--target-timeline=current)
   remove_directory "$new_data_dir"
   # At log level detail, pgBackRest prints its progress after each file.
-  pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --pg1-path="$new_data_dir" --process-max=2 --log-level-console=detail "${target[@]}" "${@:2}" restore \
+  at_copy_rate pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --pg1-path="$new_data_dir" --process-max=2 --log-level-console=detail "${target[@]}" "${@:2}" restore \
     2>&1 </dev/null | tee "$restore_dir/output" | print_progress
 }
 

@@ -3,7 +3,7 @@
 # `state` and `health`: report the volume's contents and the entry point's phase, to scripts and to people.
 
 command_state() {
-  local data=none raft=none configured=no phase message='' reason='' lost searching='' replaying
+  local data=none raft=none configured=no phase message='' reason='' lost searching='' replaying copied='' progress
   if has_data || rejoin_working; then
     data=present
   fi
@@ -14,6 +14,10 @@ command_state() {
   if [[ "$phase" != running ]]; then
     message="$(recorded_message)"
     [[ "$phase" == stopping ]] || reason="$(recorded_reason)"
+    if [[ "$phase" == @(cloning|rejoining) ]]; then
+      read_progress
+      message+="${progress:+ ($progress)}"
+    fi
     if [[ "$phase" == @(rejoining|waiting) || "$reason" == no-primary ]]; then
       searching="$(search_sentence)"
       message+="${searching:+: $searching}"
@@ -41,6 +45,7 @@ command_state() {
     reason "$reason" \
     system_identifier "$(system_identifier "$data_dir")" \
     message "$message"
+  [[ -z "$copied" ]] || printf 'copied=%s\n' "$copied"
   if is_superseded; then
     printf 'superseded=yes\n'
   fi

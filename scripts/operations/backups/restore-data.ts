@@ -49,7 +49,9 @@ const rehearsalFix = `${commandName('backup')} makes a backup that has the later
 /** @throws UserError when the restore fails, or stops short of what the archive holds; InterruptedError */
 export async function restoreData(options: RestoreDataOptions): Promise<RestoredData> {
   const { archive, prefix, moment, server, volume, archived, allowPartial = false, report, end } = options;
-  const libraries = server.environment.filter((variable) => variable.startsWith('PGRAFT_PRELOAD_LIBRARIES='));
+  const environment = server.environment.filter((variable) =>
+    /^PGRAFT_(PRELOAD_LIBRARIES|MAX_COPY_RATE)=/.test(variable),
+  );
   const values = new Map<string, string>();
   const lines = [
     ...archiveLines(archive),
@@ -68,7 +70,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
     network,
     volumes: volume === undefined ? volumes : [...volumes, `${volume}:/var/lib/postgresql`],
     labels: volume === undefined ? [] : [`${restoringLabel}=${volume}`],
-    environment: libraries,
+    environment,
   };
   await report.step(
     volume === undefined ? 'the backup is restored and checked' : 'the backup is restored',
@@ -149,9 +151,9 @@ export function restoredText({ bytes, lastCommit, slots }: RestoredData): string
   return `${sizeText(bytes)} restored${lastCommit === '' ? '' : `; the last commit in it is of ${lastCommit}`}${again}`;
 }
 
-/** `25 % of the backup copied, 50.0 MiB a second, 6s left`. */
+/** `25 % of the backup copied, 100.0 MiB so far, 50.0 MiB a second, 6s left`. */
 export function copiedText(percent: number, bytes: number, took: number): string {
   const left =
     percent === 0 ? '' : `, ${prettyMs((took / percent) * (100 - percent), { secondsDecimalDigits: 0 })} left`;
-  return `${percent} % of the backup copied, ${sizeText(Math.round(bytes / (took / 1000)))} a second${left}`;
+  return `${percent} % of the backup copied, ${sizeText(bytes)} so far, ${sizeText(Math.round(bytes / (took / 1000)))} a second${left}`;
 }

@@ -19,7 +19,7 @@ import { dataProgram } from './data-program.js';
 /** For one bash command, on a busy machine. */
 const deadline = 60_000;
 
-const script = fileURLToPath(new URL('../../../images/server/node/pgraft-node', import.meta.url));
+export const script = fileURLToPath(new URL('../../../images/server/node/pgraft-node', import.meta.url));
 const ownedSettings = fileURLToPath(new URL('../../../images/server/pgraft/server/owned_settings', import.meta.url));
 
 /** What bash printed and its exit status. */

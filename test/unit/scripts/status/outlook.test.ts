@@ -103,6 +103,15 @@ describe('a wait for what comes', () => {
     expect(told.at(-1)).toMatch(/copies the data of pgraft-primary:5432 \(\d+\.\d GiB so far\)$/);
   });
 
+  it('goes on for hours while a rewind copies, which the primary does not report', async () => {
+    const clock = fakeClock();
+    const slow = { now: () => clock.now(), sleep: async () => clock.sleep(5_000) };
+    const rewinding = () => inState({ phase: 'rejoining', reason: '', message: 'rewinds', copied: clock.now() });
+    const look = () => Promise.resolve(clock.now() < 180 * minute ? rewinding() : healthyView(3));
+    await settle(look, slow, () => undefined);
+    expect(clock.now()).toBeGreaterThanOrEqual(180 * minute);
+  });
+
   it('goes on while a server replays its WAL, and ends when that stands still', async () => {
     const clock = fakeClock();
     const probe = () => {

@@ -115,6 +115,8 @@ describe('progress', () => {
   it('shows the rate and the time left of a backup and of a restore', () => {
     const copied = 100 * 2 ** 20;
     expect(progressText({ size: 4 * copied, copied }, 2_000)).toContain('50.0 MiB a second, 6s left');
-    expect(copiedText(25, copied, 2_000)).toBe('25 % of the backup copied, 50.0 MiB a second, 6s left');
+    expect(copiedText(25, copied, 2_000)).toBe(
+      '25 % of the backup copied, 100.0 MiB so far, 50.0 MiB a second, 6s left',
+    );
   });
 });
