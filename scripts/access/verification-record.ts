@@ -42,13 +42,19 @@ export async function withVerification(live: Pick<Live, 'sql'>, view: ClusterVie
 
 /** @returns why no server took it; undefined if one did */
 export async function saveVerification(docker: Docker, result: Verification): Promise<string | undefined> {
-  const command = ['sh', '-ec', 'cat >"$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "${1%/*}"', 'sh', path];
-  const options = { input: JSON.stringify(result), deadline: deadlines.write };
-  const save = async (server: string) =>
-    docker.exec(server, command, options).catch((error: unknown) => {
+  const text = JSON.stringify(result);
+  const problems = await Promise.all(result.servers.map(async (server) => writeOnVolume(docker, server, path, text)));
+  return problems.includes(undefined) ? undefined : problems[0];
+}
+
+/** Replaces a file durably. @returns why that failed; undefined if it did not */
+export async function writeOnVolume(docker: Docker, container: string, file: string, input: string) {
+  const command = ['sh', '-ec', 'cat >"$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "${1%/*}"', 'sh', file];
+  const { ok, problem } = await docker
+    .exec(container, command, { input, deadline: deadlines.write })
+    .catch((error: unknown) => {
       if (error instanceof UnreachableError) return { ok: false, problem: error.message };
       throw error;
     });
-  const outcomes = await Promise.all(result.servers.map(save));
-  return outcomes.some(({ ok }) => ok) ? undefined : outcomes[0]?.problem;
+  return ok ? undefined : (problem ?? 'the command has failed');
 }

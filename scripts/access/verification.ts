@@ -26,6 +26,10 @@ const gap = z.object({ check: check.optional(), ...place });
 export const verificationSchema = z.object({
   /** When it ended (ISO 8601). */
   at: z.iso.datetime(),
+  /** When its first check began. Each place was checked once between then and `at`. Absent before 0.2.0. */
+  began: z.iso.datetime().optional(),
+  /** How many runs it took, if it was stopped and resumed. */
+  runs: z.number().optional(),
   /** The container that the others were compared with, and the term of its promotion. */
   primary: z.string(),
   term: z.number(),
@@ -75,7 +79,8 @@ function hides({ server, check, database, relation }: Omit<Gap, 'problem'>, old:
   return relation === undefined || relation === old.relation || (check === 'table' && old.check === 'index');
 }
 
-function isSame(one: Finding, other: Finding): boolean {
+/** Whether both are about the same check of the same place. */
+export function isSame(one: Gap, other: Gap): boolean {
   return (['server', 'check', 'database', 'relation'] as const).every((key) => one[key] === other[key]);
 }
 

@@ -10,6 +10,7 @@ import { progressReport } from '../lib/report.js';
 import { answeringObjects } from '../access/docker.js';
 import { withLive } from '../access/open.js';
 import { noClusterMessage } from '../status/show-status.js';
+import { defaultJobs, loadOf } from '../verify/load.js';
 import { AbandonedError } from '../verify/replay.js';
 import { outcomeOf, type Verification } from '../access/verification.js';
 import { detailLines } from '../verify/summary.js';
@@ -20,19 +21,27 @@ const statuses = { passed: 0, failed: 1, noCluster: 2, incomplete: 3 };
 
 interface Options {
   readonly json?: boolean;
+  readonly jobs?: string;
+  readonly maxRate?: string;
+  readonly fresh?: boolean;
 }
 
 export const command = openCommand('verify')
   .description('Check that all servers hold the same, intact data: rows, indexes, page checksums and retained WAL.')
   .option('--json', 'print the result as one JSON value')
+  .option('--jobs <count>', `statements that each server runs at once (default: ${defaultJobs})`)
+  .option('--max-rate <size>', 'what each server reads in a second on average, such as 50MB (default: no limit)')
+  .option('--fresh', 'check everything, although a stopped run could be resumed')
   .addHelpText(
     'after',
     '\nIt reads all data on every server while clients keep writing, and discards nothing. See docs/reference/verify.md.\n' +
+      'A run that was stopped is resumed, from any checkout.\n' +
       '\nExit status: 0 passed, 1 failed, 2 no cluster, 3 not all could be checked.',
   );
 
 export async function run(): Promise<number> {
-  const { json = false } = command.opts<Options>();
+  const { json = false, fresh = false, ...flags } = command.opts<Options>();
+  const load = loadOf(flags);
   const settings = loadSettings(projectDirectory);
   return withLive(settings, async (live) => {
     const { containers, machines = [] } = await answeringObjects(settings.prefix, live.docker);
@@ -43,7 +52,7 @@ export async function run(): Promise<number> {
     const progress = openProgress(json ? process.stderr : process.stdout, process.stderr);
     try {
       const verifying = withCancellation(async ({ end }) =>
-        verifyCluster(live, { report: progressReport(progress), end }),
+        verifyCluster(live, { report: progressReport(progress), end, load, fresh }),
       );
       return print(await verifying.finally(progress.end));
     } catch (error) {

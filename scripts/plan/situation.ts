@@ -2,6 +2,7 @@
 import type { Machine } from '../../cluster/hosts.js';
 import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
 import { findNode, primaryOf, type ClusterView } from '../access/view.js';
+import type { Comparison } from '../verify/comparison.js';
 import type { CatalogReview } from './catalog.js';
 import type { ClusterChanges, NodeChange } from './changes.js';
 import type { PlannedCluster } from './clusters.js';
@@ -13,8 +14,8 @@ export type Situation =
   | {
       readonly kind: 'live';
       readonly view: ClusterView;
-      /** A server has an image that could leave the servers with different data. @default false */
-      readonly mayDiffer?: boolean;
+      /** @default - a deploy does not compare the servers before it stops one */
+      readonly comparison?: Comparison | undefined;
     }
   | { readonly kind: 'absent' }
   | { readonly kind: 'unknown'; readonly problem: string; readonly withoutDocker: boolean };

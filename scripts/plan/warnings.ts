@@ -3,7 +3,7 @@ import { commandName, projectNoun } from '../../base/commands.mjs';
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
 import { limitChanges } from '../../cluster/settings/postgres.js';
 import { networkProblems } from '../status/network.js';
-import { disagreementReason, verificationProblems } from '../status/verification-lines.js';
+import { verificationProblems } from '../status/verification-lines.js';
 import { findNode, type ClusterView } from '../access/view.js';
 import { keyWarnings } from './backups.js';
 import { settingChanges } from './causes.js';
@@ -181,18 +181,21 @@ function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Find
 /** Before the hooks stop a server, they compare the servers that disagreed or have an older image. */
 function verificationWarnings({ changes, situation }: ReviewInput): Finding[] {
   if (situation.kind !== 'live' || !asksServers(changes)) return [];
-  const { view, mayDiffer = false } = situation;
+  const { view, comparison } = situation;
   const [problem] = verificationProblems(view);
+  const unhealthy = problem === undefined ? [] : [finding(`The cluster is not healthy: ${problem}.`)];
   const stops = changes.nodes.some(({ action }) => action === 'replaced' || action === 'removed');
-  if (stops && problem !== undefined && disagreementReason(view) !== undefined)
-    return [stopsAt(`The deploy compares the servers again, and stops unless they agree: ${problem}.`)];
-  const comparison = doubt(
-    'The servers have an image that could leave them with different data. The deploy compares them first, which reads all ' +
-      'data, and stops before it replaces or removes a running server if they differ.',
-  );
+  if (!stops || comparison === undefined) return unhealthy;
+  const cost = `That reads ${comparison.cost}, as a rough estimate.`;
+  if (comparison.reason === 'disagreement')
+    return [stopsAt(`The deploy compares the servers again, and stops unless they agree: ${problem ?? ''}. ${cost}`)];
+  const why =
+    comparison.reason === 'image'
+      ? 'The servers have an image that could leave them with different data. The deploy compares them first'
+      : 'The last verification of the data could not be read. If the deploy cannot read it either, it compares the servers first';
   return [
-    ...(problem === undefined ? [] : [finding(`The cluster is not healthy: ${problem}.`)]),
-    ...(stops && mayDiffer && view.members.length > 1 ? [comparison] : []),
+    ...unhealthy,
+    doubt(`${why}, and stops before it replaces or removes a running server if they differ. ${cost}`),
   ];
 }
 

@@ -8,7 +8,7 @@ import type { ClusterView } from '../access/view.js';
 export function verificationLines({ verification }: ClusterView): string[] {
   if (verification === undefined) return [];
   if (verification === null) return [`Last verification: none; ${commandName('verify')} compares the servers' data`];
-  return [`Last verification: ${verification.at.slice(0, 19).replace('T', ' ')} UTC, ${verdictOf(verification)}`];
+  return [`Last verification: ${momentText(verification.at)}, ${verdictOf(verification)}`];
 }
 
 /** A failed verification counts until a later one has checked the same again. */
@@ -28,6 +28,19 @@ export function disagreementReason({ verification }: ClusterView): string | unde
   return `the servers do not hold the same data, and any of them may be elected; ${commandName('verify')} tells more about ${[...servers].join(', ')}`;
 }
 
+export function momentText(iso: string): string {
+  return `${iso.slice(0, 19).replace('T', ' ')} UTC`;
+}
+
+/** Milliseconds up to which the end of a verification stands for all of it. */
+const short = 600_000;
+
+/** Says when the checks were made, unless that was just before the end. */
+function periodText({ at, began = at, runs }: Verification): string {
+  if (runs === undefined && Date.parse(at) - Date.parse(began) <= short) return '';
+  return `; each part was checked once${runs === undefined ? '' : `, in ${runs} runs`} since ${momentText(began)}`;
+}
+
 /** `passed: 3 servers hold the same, intact data (1.2 GiB)`. */
 export function verdictOf(result: Verification): string {
   const { findings, gaps, servers, bytes } = result;
@@ -36,7 +49,7 @@ export function verdictOf(result: Verification): string {
   const holds =
     servers.length === 1 ? 'the only server holds intact data' : `${servers.length} servers hold the same, intact data`;
   return {
-    passed: `passed: ${holds} (${sizeText(bytes)})`,
+    passed: `passed: ${holds} (${sizeText(bytes)})${periodText(result)}`,
     failed: `failed: ${findings.length} ${findings.length === 1 ? 'finding' : 'findings'} on ${named(findings)}`,
     incomplete: `incomplete: nothing was found, but not all could be checked on ${named(gaps)}`,
   }[outcomeOf(result)];

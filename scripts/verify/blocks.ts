@@ -30,11 +30,27 @@ export function blocksFor(bytes: number, size: TableSize): number {
   return Math.max(1, Math.floor((bytes * size.blocks) / Math.max(size.bytes, 1)));
 }
 
+/** About how many bytes a range holds, its TOAST data included. */
+export function bytesIn({ from, to }: Range, size: TableSize): number {
+  return (Math.max(0, Math.min(to, size.blocks) - from) * size.bytes) / Math.max(size.blocks, 1);
+}
+
 /** Ranges of `step` blocks that cover `from` to `to`. If `open`, the last one also covers all later blocks. */
-export function rangesOf({ from, to }: Range, step: number, open: boolean): Range[] {
-  const count = Math.max(1, Math.ceil((to - from) / step));
-  return Array.from({ length: count }, (_, index) => {
-    const begin = from + index * step;
-    return { from: begin, to: index < count - 1 ? begin + step : open ? lastBlock : to };
-  });
+export function rangesOf(range: Range, step: number, open: boolean): Range[] {
+  return [...eachRange(range, step, open)];
+}
+
+/** rangesOf(), one at a time. */
+function* eachRange({ from, to }: Range, step: number, open: boolean): Generator<Range> {
+  let begin = from;
+  for (; begin + step < to; begin += step) yield { from: begin, to: begin + step };
+  yield { from: begin, to: open ? lastBlock : to };
+}
+
+/** The ranges from block `from` to the table's end and beyond, for as long as they are `wanted`. */
+export function* rangesFrom(from: number, step: number, size: TableSize, wanted: () => boolean): Generator<Range> {
+  for (const range of eachRange({ from, to: size.blocks }, step, true)) {
+    if (!wanted()) return;
+    yield range;
+  }
 }

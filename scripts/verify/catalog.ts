@@ -22,6 +22,10 @@ const relationSchema = z.object({
   system: z.boolean(),
   /** The table of an index. */
   parent: z.number().nullable(),
+  /** Its TOAST table, or 0. */
+  toast: z.number(),
+  /** Its filenode; 0 if it was dropped just now. */
+  file: z.number(),
 });
 
 export type Relation = z.infer<typeof relationSchema>;
@@ -30,7 +34,7 @@ export type Relation = z.infer<typeof relationSchema>;
 const relationsSql = `
   select c.oid, format('%I.%I', n.nspname, c.relname) as name, c.relkind as kind, a.amname as method,
          c.relpersistence = 'p' as logged, c.relispopulated as populated, n.nspname = 'pg_catalog' as system,
-         i.indrelid as parent
+         i.indrelid as parent, c.reltoastrelid as toast, coalesce(pg_relation_filenode(c.oid), 0) as file
     from pg_class c
     join pg_namespace n on n.oid = c.relnamespace
     left join pg_am a on a.oid = c.relam

@@ -2,8 +2,10 @@
  * Compares the rows of a table between the primary and each standby. Physical replication keeps every row in the same
  * place, so ranges of blocks are compared by a hash. Where hashes differ, as they also do under writes, rows.ts decides.
  */
-import { blocksFor, rangesOf, type Range, type TableSize } from './blocks.js';
+import { isSame, type Finding } from '../access/verification.js';
+import { blocksFor, bytesIn, rangesFrom, rangesOf, type Range, type TableSize } from './blocks.js';
 import type { Database, Relation } from './catalog.js';
+import type { TablePosition } from './progress.js';
 import type { Server } from './replay.js';
 import { areEqual, differenceOf, type Difference, type Reading } from './rows.js';
 
@@ -18,7 +20,7 @@ const mostRows = 10_000;
 const mostDisturbances = 5;
 
 // record_out() rather than a cast to text, which the table's owner could replace with a function of their own
-const rowHash = 'hashtextextended(textin(record_out(r.*)) collate "C", hashtidextended(r.ctid, 0))';
+export const rowHash = 'hashtextextended(textin(record_out(r.*)) collate "C", hashtidextended(r.ctid, 0))';
 const slices = 'unnest($2, $3) with ordinality as slice (first, next, number)';
 const rowsInSlice = ({ name }: Relation) => `only ${name} as r where r.ctid >= slice.first and r.ctid < slice.next`;
 
@@ -32,26 +34,30 @@ const rowsSql = (table: Relation) => `
          || array(select unnest(array(select concat(r.ctid, ' ', r.xmin, '=', ${rowHash}) from ${rowsInSlice(table)}))
                     from ${slices})`;
 
-/** @param standbys those that can read the table @param progress gets the share that is done */
+/** @param standbys those that can read the table */
 export async function compareContents(
   database: Database,
   table: Relation,
   { size, standbys }: { readonly size: TableSize; readonly standbys: readonly Server[] },
-  progress: (share: number) => void,
+  position: TablePosition,
 ): Promise<void> {
   const comparison = new Comparison(database, table, standbys);
+  const { jobs } = database.inspection;
   const step = blocksFor(sliceBytes, size);
-  for (const range of rangesOf({ from: 0, to: size.blocks }, blocksFor(statementBytes, size), false)) {
-    progress(range.from / Math.max(size.blocks, 1));
-    if (!(await comparison.compare(rangesOf(range, step, range.to >= size.blocks)))) break;
-  }
-  comparison.conclude();
+  const slicesOf = ({ from, to }: Range) => rangesOf({ from, to: Math.min(to, size.blocks) }, step, to >= size.blocks);
+  await jobs.each(
+    rangesFrom(position.block, blocksFor(statementBytes, size), size, () => comparison.hasStandbys),
+    async (range) => jobs.run({ rows: bytesIn(range, size) }, async () => comparison.compare(slicesOf(range))),
+    ({ to }) => (position.block = Math.min(to, Math.max(size.blocks, position.block))),
+  );
+  comparison.record();
 }
 
 class Comparison {
   /** The standbys that are still being compared. */
   #standbys: readonly Server[];
   readonly #differences = new Map<Server, Difference>();
+  readonly #findings = new Map<Server, Finding>();
 
   constructor(
     private readonly database: Database,
@@ -61,8 +67,12 @@ class Comparison {
     this.#standbys = standbys;
   }
 
-  /** @returns false when no standby is left to compare */
-  async compare(ranges: readonly Range[]): Promise<boolean> {
+  get hasStandbys(): boolean {
+    return this.#standbys.length > 0;
+  }
+
+  async compare(ranges: readonly Range[]): Promise<void> {
+    if (!this.hasStandbys) return;
     const { primary } = this.database.inspection;
     const hashes = await this.#ask([primary, ...this.#standbys], async (server) =>
       this.database.read(server, this.table, hashesSql(this.table), ranges),
@@ -71,23 +81,28 @@ class Comparison {
       hashes.get(standby)?.[index] !== hashes.get(primary)?.[index];
     const suspects = ranges.filter((_, index) => this.#standbys.some(differs(index)));
     while (suspects.length > 0 && this.#standbys.length > 0) await this.#compareRows(suspects.splice(0, slicesAtOnce));
-    return this.#standbys.length > 0;
   }
 
-  conclude(): void {
+  /** Also called at each difference: the run may be stopped, and its reads may have overwritten the evidence. */
+  record(): void {
     const { inspection } = this.database;
     const subject = this.database.subject('contents', this.table);
-    const equal = this.#standbys.filter((standby) => !this.#differences.has(standby));
+    const differedEarlier = (standby: Server) =>
+      inspection.findings.some((one) => isSame(one, inspection.about(standby, subject, '')));
+    const equal = this.#standbys.filter((standby) => !this.#differences.has(standby) && !differedEarlier(standby));
     const others = [inspection.primary, ...equal].map(({ container }) => container).join(', ');
     for (const [standby, difference] of this.#differences) {
       const { missing, extra, changed } = difference;
       const counts = Object.entries({ missing, extra, changed }).filter(([, rows]) => rows.length > 0);
       const figures = counts.map(([word, rows]) => `${rows.length} ${word}`).join(', ');
       const problem = `its rows differ from those of ${others}: ${countOf(difference) >= mostRows ? 'at least ' : ''}${figures}`;
-      inspection.findings.push({
-        ...inspection.about(standby, subject, problem),
-        row: changed[0] ?? missing[0] ?? extra[0],
-      });
+      const finding = { ...inspection.about(standby, subject, problem), row: changed[0] ?? missing[0] ?? extra[0] };
+      // a resumed run repeats the ranges that were under way
+      const recorded =
+        this.#findings.get(standby) ??
+        inspection.findings.find((one) => isSame(one, finding) && one.row === finding.row);
+      if (recorded === undefined) inspection.findings.push(finding);
+      this.#findings.set(standby, Object.assign(recorded ?? finding, finding));
     }
   }
 
@@ -160,6 +175,7 @@ class Comparison {
     };
     this.#differences.set(standby, sum);
     if (countOf(sum) >= mostRows) this.#standbys = this.#standbys.filter((other) => other !== standby);
+    this.record();
   }
 }
 

@@ -5,19 +5,23 @@ import { blockBytes, rangesOf } from './blocks.js';
 import { deadlineFor } from './inspection.js';
 import type { Server } from './replay.js';
 
-export const piecesAtOnce = 64;
 const pieceBlocks = 128;
+export const pieceBytes = pieceBlocks * blockBytes;
 /** A relation continues in a file `.1` after a gigabyte. */
 const fileBlocks = 1024 ** 3 / blockBytes;
 
 const fileSchema = z.object({ path: z.string(), bytes: z.number() });
 
-type RelationFile = z.infer<typeof fileSchema>;
+export type RelationFile = z.infer<typeof fileSchema>;
 
 /** Some blocks of a file, from block `first` of its relation on. */
 export interface Piece {
   readonly path: string;
   readonly first: number;
+}
+
+export interface SizedPiece extends Piece {
+  readonly bytes: number;
 }
 
 /** Every fork of every relation that is not temporary, in all databases and tablespaces. */
@@ -35,7 +39,7 @@ const filesSql = `
 /** A FROM list with the `number` of the piece from 1 on, its `first`, and each `block` in it with its `page`. */
 export const pagesSql = `
   unnest($1::text[], $2::bigint[]) with ordinality as piece (path, first, number),
-  lateral (select pg_read_binary_file(path, first % ${fileBlocks} * ${blockBytes}, ${pieceBlocks * blockBytes}, true) as bytes offset 0) as file,
+  lateral (select pg_read_binary_file(path, first % ${fileBlocks} * ${blockBytes}, ${pieceBytes}, true) as bytes offset 0) as file,
   generate_series(0, length(bytes) / ${blockBytes} - 1) as block,
   lateral (select substring(bytes from block * ${blockBytes} + 1 for ${blockBytes}) as page offset 0) as one`;
 
@@ -45,15 +49,19 @@ export async function readPieces(sql: Sql, { endpoint }: Server, text: string, p
   return sql.query(endpoint, text, { values, deadline: deadlineFor() });
 }
 
-export async function filesOn(sql: Sql, { endpoint }: Server): Promise<RelationFile[]> {
-  return z.array(fileSchema).parse(await sql.query(endpoint, filesSql, { deadline: deadlineFor() }));
+export async function filesOn(
+  sql: Sql,
+  { endpoint }: Pick<Server, 'endpoint'>,
+  deadline = deadlineFor(),
+): Promise<RelationFile[]> {
+  return z.array(fileSchema).parse(await sql.query(endpoint, filesSql, { deadline }));
 }
 
-export function piecesOf({ path, bytes }: RelationFile): Piece[] {
+export function piecesOf({ path, bytes }: RelationFile): SizedPiece[] {
   if (bytes === 0) return [];
   const from = Number(/\.(\d+)$/.exec(path)?.[1] ?? 0) * fileBlocks;
   const ranges = rangesOf({ from, to: from + bytes / blockBytes }, pieceBlocks, false);
-  return ranges.map((range) => ({ path, first: range.from }));
+  return ranges.map((range) => ({ path, first: range.from, bytes: (range.to - range.from) * blockBytes }));
 }
 
 /** The numbers in a file's path. 0 is the default tablespace, and the database of the shared catalogs. */

@@ -3,7 +3,9 @@ import { unlessAborted } from '../lib/cancellation.js';
 import { codeOf, messageOf } from '../lib/errors.js';
 import type { SessionOptions, Sql } from '../access/sql.js';
 import type { Replay, Server } from './replay.js';
-import type { Check, Finding, Gap } from '../access/verification.js';
+import { isSame, type Check, type Finding, type Gap } from '../access/verification.js';
+import type { Jobs } from './jobs.js';
+import { openPool } from './session-pool.js';
 
 /** What a check looks at. */
 export interface Subject {
@@ -21,8 +23,8 @@ export interface InspectionTools {
   readonly replay: Replay;
   /** Opens sessions as the superuser. */
   readonly open: (options: SessionOptions) => Sql;
-  /** Aborted by Ctrl-C. */
-  readonly end: AbortSignal;
+  /** Aborted by Ctrl-C, or by an error that ends the run. */
+  readonly stop: AbortController;
 }
 
 /** Concurrent DDL and recovery conflicts cause errors, too, but not the same one each time. */
@@ -30,7 +32,7 @@ const attempts = 3;
 /** Milliseconds; it writes up to all of shared_buffers. */
 const checkpointDeadline = 1_800_000;
 
-const settings = {
+export const checkSettings = {
   // the sessions are the superuser's, in databases whose owners can create functions and operators
   search_path: 'pg_catalog',
   // rows are compared as text
@@ -60,6 +62,7 @@ export class Inspection {
     readonly primary: Server,
     standbys: readonly Server[],
     readonly tools: InspectionTools,
+    readonly jobs: Jobs,
   ) {
     this.#standbys = standbys;
   }
@@ -78,8 +81,8 @@ export class Inspection {
     { lasting = false, ...options }: SessionOptions & { readonly lasting?: boolean },
     work: (sql: Sql) => Promise<T>,
   ): Promise<T> {
-    const sql = this.tools.open({ ...options, settings });
-    const query: Sql['query'] = async (...args) => unlessAborted(this.tools.end, sql.query(...args));
+    const sql = openPool(() => this.tools.open({ ...options, settings: { ...checkSettings, ...options.settings } }));
+    const query: Sql['query'] = async (...args) => unlessAborted(this.tools.stop.signal, sql.query(...args));
     try {
       return await work(lasting ? sql : { ...sql, query });
     } finally {
@@ -89,18 +92,23 @@ export class Inspection {
 
   /** Waits until the standbys have replayed all that the primary has shown. One that does not is left out from now on. */
   async catchUp(): Promise<void> {
-    const { replay, end } = this.tools;
+    const { replay, stop } = this.tools;
     const lsn = await replay.mark();
     const wait = async (standby: Server) => {
       try {
         await replay.reach(standby, lsn);
       } catch (error) {
-        end.throwIfAborted();
-        this.#standbys = this.#standbys.filter((other) => other !== standby);
-        this.gaps.push({ server: standby.container, problem: messageOf(error) });
+        stop.signal.throwIfAborted();
+        this.leaveOut(standby, messageOf(error));
       }
     };
     await Promise.all(this.#standbys.map(wait));
+  }
+
+  /** Ends the checks of a standby, which makes the result incomplete. */
+  leaveOut(standby: Server, problem: string): void {
+    this.#standbys = this.#standbys.filter((other) => other !== standby);
+    addOnce(this.gaps, { server: standby.container, problem });
   }
 
   /**
@@ -141,7 +149,7 @@ export class Inspection {
     };
     for (let count = 0; count < attempts; count += 1) {
       await Promise.all(pending().map(attempt));
-      this.tools.end.throwIfAborted();
+      this.tools.stop.signal.throwIfAborted();
       if (pending().length === 0) break;
       if ((await subject.exists?.()) === false) return new Map();
       await this.catchUp();
@@ -149,9 +157,9 @@ export class Inspection {
     for (const server of pending()) {
       const error = errors.get(server);
       const about = this.about(server, subject, messageOf(error));
-      if (!isDamage(error)) this.gaps.push(about);
+      if (!isDamage(error)) addOnce(this.gaps, about);
       // an error is no difference between servers
-      else this.findings.push(about.check === 'contents' ? { ...about, check: 'table' } : about);
+      else addOnce(this.findings, about.check === 'contents' ? { ...about, check: 'table' } : about);
     }
     return new Map([...answers].sort(([one], [other]) => servers.indexOf(one) - servers.indexOf(other)));
   }
@@ -159,7 +167,18 @@ export class Inspection {
   /** Records that `subject` was not checked on `servers`, unless it was dropped meanwhile. */
   async skip(servers: readonly Server[], subject: Subject, why: string): Promise<void> {
     if (servers.length === 0 || (await subject.exists?.()) === false) return;
-    this.gaps.push(...servers.map((server) => this.about(server, subject, why)));
+    for (const server of servers) addOnce(this.gaps, this.about(server, subject, why));
+  }
+
+  /** Sorts the findings and gaps that have a rank among themselves, since jobs end in any order. */
+  arrange(rankOf: (one: Gap) => number | undefined): void {
+    const arrange = <T extends Gap>(list: T[]) => {
+      const ranked = list.filter((one) => rankOf(one) !== undefined);
+      ranked.sort((one, other) => (rankOf(one) ?? 0) - (rankOf(other) ?? 0)).reverse();
+      for (const [index, one] of list.entries()) if (rankOf(one) !== undefined) list[index] = ranked.pop() ?? one;
+    };
+    arrange(this.findings);
+    arrange(this.gaps);
   }
 
   about({ container }: Server, { check, database, relation }: Subject, problem: string): Finding {
@@ -171,6 +190,11 @@ export class Inspection {
       problem,
     };
   }
+}
+
+/** Several jobs can meet the same fault, and a resumed run repeats those that were under way. */
+export function addOnce<T extends Gap>(list: T[], one: T): void {
+  if (!list.some((other) => isSame(one, other))) list.push(one);
 }
 
 /** SQLSTATE classes XX (corrupted data or index, internal error) and 58 (a file is missing or unreadable). */

@@ -5,7 +5,7 @@ import { locatorOf } from './files.js';
 import { deadlineFor, type Inspection } from './inspection.js';
 import type { Server } from './replay.js';
 
-const ownerSchema = z.object({
+export const ownerSchema = z.object({
   path: z.string(),
   database: z.string(),
   oid: z.number(),

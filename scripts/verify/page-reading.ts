@@ -43,7 +43,7 @@ const hasWrongHint = `
        where at between ${header.bytes} and ${blockBytes - row.bytes} offset 0) as versions
      where ${isWrong('xmin')} or (mask & ${notADeleter} = 0 and ${isWrong('xmax')})) end`;
 
-const statesSql = `
+export const statesSql = `
   select number::int, string_agg(mark, '' order by block) as marks,
          coalesce(array_agg(block order by block) filter (where hinted), '{}') as hinted
     from (select number, block, ${hasWrongHint} as hinted,

@@ -2,62 +2,88 @@
  * Checks the page checksums on each server's disk, by reading its files. A query would get cached pages instead,
  * pg_checksums needs a stopped server, and a base backup skips a page whose header is garbage.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Sql } from '../access/sql.js';
+import type { Finding } from '../access/verification.js';
 import { blockBytes } from './blocks.js';
-import { filesOn, locatorOf, pagesSql, piecesAtOnce, piecesOf, readPieces, type Piece } from './files.js';
+import { locatorOf, pagesSql, readPieces, type Piece } from './files.js';
 import { deadlineFor, type Inspection } from './inspection.js';
 import { extension, withInstalled } from './installation.js';
+import type { Sweep } from './progress.js';
 import type { Server } from './replay.js';
+import { comparePieces, FileSweep } from './sweep.js';
 
 const subject = { check: 'pages' } as const;
 
 /** page_checksum() is null for a page that claims to be unused, which must then be all zeros. */
-const wrongSql = (schema: string) => `
+export const wrongSql = (schema: string) => `
   select number::int, min(first + block)::float8 as block
     from ${pagesSql}
    where coalesce(${schema}.page_checksum(page, first + block) <> (${schema}.page_header(page)).checksum,
                   page <> decode(repeat('00', ${blockBytes}), 'hex'))
    group by number order by number`;
 
-export async function checkPages(inspection: Inspection, progress: (line: string) => void): Promise<void> {
+interface WrongPage {
+  readonly server: Server;
+  readonly piece: Piece;
+  readonly block: number;
+}
+
+export async function checkPages(inspection: Inspection, position: Sweep): Promise<void> {
   await withInstalled(inspection, extension('pageinspect'), subject, async (schema) =>
     inspection.withSessions({}, async (sql) => {
-      const wrongOf = async (server: Server, pieces: readonly Piece[]) => {
-        const wrong: (Piece & { readonly block: number })[] = [];
-        for (let done = 0; done < pieces.length; done += piecesAtOnce) {
-          progress(`${server.container}: ${Math.floor((100 * done) / pieces.length)}%`);
-          const some = pieces.slice(done, done + piecesAtOnce);
-          const rows = await readPieces(sql, server, wrongSql(schema), some);
-          for (const { number, block } of rows)
-            wrong.push({ ...(some[Number(number) - 1] as Piece), block: Number(block) });
-        }
-        return wrong;
+      const sweep = new FileSweep(inspection, sql, 'checksums');
+      const wrongOf = async (pieces: readonly Piece[]): Promise<WrongPage[]> => {
+        const answers = await sweep.ask(async (server) => readPieces(sql, server, wrongSql(schema), pieces));
+        return [...answers].flatMap(([server, rows]) =>
+          rows.map(({ number, block }) => ({
+            server,
+            piece: pieces[Number(number) - 1] as Piece,
+            block: Number(block),
+          })),
+        );
       };
-      const suspects = await inspection.ask(inspection.servers, subject, async (server) =>
-        wrongOf(server, await piecesOn(sql, server)),
-      );
-      const servers = [...suspects].filter(([, wrong]) => wrong.length > 0).map(([server]) => server);
-      if (servers.length === 0) return;
+      await sweep.ask(async (server) => expectChecksums(sql, server));
+      const suspects: WrongPage[] = [];
+      await sweep.run(await sweep.list(), position, async (pieces) => {
+        const wrong = await wrongOf(pieces);
+        suspects.push(...wrong);
+        return [...new Set(wrong.map(({ piece }) => piece))];
+      });
+      if (suspects.length === 0) return;
       // a page may have been read while it was written, or be torn by a crash or a clone and restored only in memory
       await inspection.checkpoint();
-      const damaged = await inspection.ask(servers, subject, async (server) =>
-        wrongOf(server, suspects.get(server) ?? []),
+      const bySuspect = new Map<Piece, Server[]>();
+      for (const { piece, server } of suspects) bySuspect.set(piece, [...(bySuspect.get(piece) ?? []), server]);
+      const damaged: WrongPage[] = [];
+      await sweep.again([...bySuspect.keys()].sort(comparePieces), wrongOf, (wrong) =>
+        damaged.push(...wrong.filter(({ piece, server }) => bySuspect.get(piece)?.includes(server))),
       );
-      for (const [server, pieces] of damaged) {
-        for (const { path, block } of pieces.filter((piece, index) => piece.path !== pieces[index - 1]?.path)) {
-          const place = await placeOf(inspection, sql, path);
-          const problem = `wrong page checksum in ${path}, first in block ${block}`;
-          inspection.findings.push(inspection.about(server, { ...subject, ...place }, problem));
-        }
-      }
+      const findings = await findingsOf(inspection, sql, damaged);
+      inspection.tools.stop.signal.throwIfAborted();
+      const isKnown = (one: Finding) => inspection.findings.some((other) => isDeepStrictEqual(one, other));
+      inspection.findings.push(...findings.filter((one) => !isKnown(one)));
     }),
   );
 }
 
-async function piecesOn(sql: Sql, server: Server): Promise<Piece[]> {
+async function expectChecksums(sql: Sql, server: Server): Promise<void> {
   const [row] = await sql.query(server.endpoint, 'show data_checksums', { deadline: deadlineFor() });
   if (row?.['data_checksums'] !== 'on') throw new Error('its data has no page checksums');
-  return (await filesOn(sql, server)).flatMap(piecesOf);
+}
+
+/** One for each file of a server. */
+async function findingsOf(inspection: Inspection, sql: Sql, damaged: readonly WrongPage[]): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  for (const server of new Set(damaged.map((page) => page.server))) {
+    const pages = damaged.filter((page) => page.server === server);
+    for (const { piece, block } of pages.filter((page, index) => page.piece.path !== pages[index - 1]?.piece.path)) {
+      const place = await placeOf(inspection, sql, piece.path);
+      const problem = `wrong page checksum in ${piece.path}, first in block ${block}`;
+      findings.push(inspection.about(server, { ...subject, ...place }, problem));
+    }
+  }
+  return findings;
 }
 
 /** The database and relation that a file belongs to, as far as the primary can tell. */

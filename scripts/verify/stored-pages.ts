@@ -5,16 +5,16 @@
  * page and overwrites it on every standby. That would hide a standby's damage, or destroy the last good copy.
  */
 import type { Sql } from '../access/sql.js';
-import { filesOn, piecesOf, type Piece } from './files.js';
+import type { Piece } from './files.js';
 import type { Inspection, Subject } from './inspection.js';
 import { ownersOf, type Owner } from './owners.js';
 import { readStates } from './page-reading.js';
 import { blamedOf, hintedOn, isSuspect, surplusOf, type PieceState, type Rounds, type States } from './page-states.js';
+import type { Sweep } from './progress.js';
 import type { Server } from './replay.js';
+import { comparePieces, FileSweep } from './sweep.js';
 
 const subject = { check: 'pages' } as const;
-/** Every row is looked at, so a statement of narrow rows is bound by the CPU, and must still end within its deadline. */
-const piecesPerStatement = 16;
 
 interface Suspect {
   readonly piece: Piece;
@@ -27,12 +27,16 @@ interface Examined {
 }
 
 /** @returns the relations in which something was found, and that no query may read on the primary */
-export async function checkStoredPages(inspection: Inspection, progress: (line: string) => void): Promise<Owner[]> {
+export async function checkStoredPages(
+  inspection: Inspection,
+  position: Sweep,
+  progress: (line: string) => void,
+): Promise<Owner[]> {
   // a server's commit log is complete only up to its replay
   await inspection.catchUp();
   return inspection.withSessions({}, async (sql) => {
     const scan = new Scan(inspection, sql);
-    const all = await scan.suspects(progress);
+    const all = await scan.suspects(position);
     const known = await ownersOf(inspection, sql, pathsOf(all));
     const suspects = all.filter(({ piece }) => known.has(piece.path));
     if (suspects.length === 0) return [];
@@ -66,72 +70,48 @@ function byRelation(examined: readonly Examined[], owners: ReadonlyMap<string, O
 }
 
 class Scan {
-  /** A server that gives no answer is not asked again. */
-  #servers: readonly Server[];
-  /** The files that each server has. */
-  readonly #paths = new Map<Server, ReadonlySet<string>>();
+  readonly #sweep: FileSweep;
 
   constructor(
     private readonly inspection: Inspection,
     private readonly sql: Sql,
   ) {
-    this.#servers = inspection.servers;
+    this.#sweep = new FileSweep(inspection, sql, 'headers');
   }
 
-  async suspects(progress: (line: string) => void): Promise<Suspect[]> {
-    const pieces = await this.#list();
+  async suspects(position: Sweep): Promise<Suspect[]> {
+    const mainForks = (await this.#sweep.list()).filter(({ path }) => !/_[a-z]+(\.\d+)?$/.test(path));
     const suspects: Suspect[] = [];
-    for (let done = 0; done < pieces.length; done += piecesPerStatement) {
-      progress(`${Math.floor((100 * done) / pieces.length)}%`);
-      const some = pieces.slice(done, done + piecesPerStatement);
-      const statesOf = await this.#read(some);
-      suspects.push(
-        ...some.map((piece) => ({ piece, first: statesOf(piece) })).filter(({ first }) => isSuspect(first)),
-      );
-    }
-    return suspects;
+    await this.#sweep.run(mainForks, position, async (pieces) => {
+      const statesOf = await this.#read(pieces);
+      const some = pieces.map((piece) => ({ piece, first: statesOf(piece) })).filter(({ first }) => isSuspect(first));
+      suspects.push(...some);
+      return some.map(({ piece }) => piece);
+    });
+    return suspects.sort((one, other) => comparePieces(one.piece, other.piece));
   }
 
   async examine(suspects: readonly Suspect[]): Promise<Examined[]> {
-    const flushed = await this.inspection.checkpoint();
-    this.#servers = this.#servers.filter((server) => flushed.includes(server));
+    this.#sweep.keep(await this.inspection.checkpoint());
     const examined: Examined[] = [];
-    for (let done = 0; done < suspects.length; done += piecesPerStatement) {
-      const some = suspects.slice(done, done + piecesPerStatement);
+    const readTwice = async (some: readonly Suspect[]) => {
       const pieces = some.map(({ piece }) => piece);
       const second = await this.#read(pieces);
       await this.inspection.catchUp();
       const third = await this.#read(pieces);
-      examined.push(
-        ...some.map(({ piece, first }) => ({ piece, rounds: [first, second(piece), third(piece)] as const })),
-      );
-    }
+      return some.map(({ piece, first }) => ({ piece, rounds: [first, second(piece), third(piece)] as const }));
+    };
+    await this.#sweep.again(suspects, readTwice, (some) => examined.push(...some));
     return examined;
-  }
-
-  /** The main forks, each as long as on the server where it is longest. */
-  async #list(): Promise<Piece[]> {
-    const sizes = new Map<string, number>();
-    for (const [server, files] of await this.#ask(async (one) => filesOn(this.sql, one))) {
-      this.#paths.set(server, new Set(files.map(({ path }) => path)));
-      for (const { path, bytes } of files) sizes.set(path, Math.max(bytes, sizes.get(path) ?? 0));
-    }
-    return [...sizes].flatMap(([path, bytes]) => (/_[a-z]+(\.\d+)?$/.test(path) ? [] : piecesOf({ path, bytes })));
   }
 
   /** A server that lacks a relation's first file is left out: that is plain damage, which the later checks name. */
   async #read(pieces: readonly Piece[]): Promise<(piece: Piece) => States<Server>> {
-    const answers = await this.#ask(async (server) => readStates(this.sql, server, pieces));
+    const answers = await this.#sweep.ask(async (server) => readStates(this.sql, server, pieces));
     return (piece) => {
-      const holders = [...answers].filter(([server]) => this.#paths.get(server)?.has(piece.path.replace(/\.\d+$/, '')));
+      const holders = [...answers].filter(([server]) => this.#sweep.has(server, piece.path.replace(/\.\d+$/, '')));
       return new Map(holders.map(([server, states]) => [server, states[pieces.indexOf(piece)] as PieceState]));
     };
-  }
-
-  async #ask<T>(work: (server: Server) => Promise<T>): Promise<Map<Server, T>> {
-    const answers = await this.inspection.ask(this.#servers, subject, work);
-    this.#servers = [...answers.keys()];
-    return answers;
   }
 }
 

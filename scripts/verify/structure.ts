@@ -2,10 +2,13 @@
  * Checks tables and B-tree indexes as pg_amcheck --heapallindexed does, and visibility maps. Calling amcheck's functions
  * directly gives a SQLSTATE for each relation, which tells damage from a dropped table or a recovery conflict.
  */
+import type { Sql } from '../access/sql.js';
 import { codeOf, messageOf } from '../lib/errors.js';
-import { blocksFor, rangesOf, type TableSize } from './blocks.js';
+import { blockBytes, blocksFor, bytesIn, rangesFrom, type Range, type TableSize } from './blocks.js';
 import type { Database, Relation } from './catalog.js';
+import type { Work } from './estimate.js';
 import { Damage, deadlineFor, type Subject } from './inspection.js';
+import type { TablePosition } from './progress.js';
 import type { Server } from './replay.js';
 
 const statementBytes = 16 * 1024 ** 2;
@@ -27,7 +30,7 @@ export interface StructureCheck {
 }
 
 /** A range must lie inside the table, whose length differs between servers while it changes. */
-const heapSql = (schema: string) => `
+export const heapSql = (schema: string) => `
   select blkno, msg
     from (select pg_relation_size($1::oid) / 8192 as blocks offset 0) as size,
          ${schema}.verify_heapam($1::oid::regclass, true, true, 'none'::text, $2::bigint, least($3::bigint, blocks) - 1)
@@ -37,17 +40,23 @@ const heapSql = (schema: string) => `
 export async function checkTable(
   table: Relation,
   { database, schemas, size, servers }: StructureCheck,
-  progress: (share: number) => void,
+  position: TablePosition,
 ): Promise<readonly Server[]> {
+  const { inspection } = database;
   let sound = servers;
-  for (const { from, to } of rangesOf({ from: 0, to: size.blocks }, blocksFor(statementBytes, size), true)) {
-    progress(from / Math.max(size.blocks, 1));
-    const answers = await database.inspection.ask(sound, database.subject('table', table), async (server) => {
+  const check = async ({ from, to }: Range) => {
+    const answers = await inspection.ask(sound, database.subject('table', table), async (server) => {
       const [first] = await database.query(server, heapSql(schemas.amcheck), [table.oid, from, to], statementBytes);
       if (first !== undefined) throw new Damage(`block ${String(first['blkno'])}: ${String(first['msg'])}`);
     });
     sound = sound.filter((server) => answers.has(server));
-  }
+    position.sound = sound.map(({ container }) => container);
+  };
+  await inspection.jobs.each(
+    rangesFrom(position.block, blocksFor(statementBytes, size), size, () => sound.length > 0),
+    async (range) => inspection.jobs.run({ structure: bytesIn(range, size) }, async () => check(range)),
+    ({ to }) => (position.block = Math.min(to, Math.max(size.blocks, position.block))),
+  );
   return sound;
 }
 
@@ -55,29 +64,39 @@ export async function checkTable(
 export async function checkVisibilityMap(table: Relation, check: StructureCheck): Promise<void> {
   const { database, schemas, size } = check;
   const text = `select t_ctid::text from ${schemas.visibility}.pg_check_visible($1::oid::regclass) limit 1`;
-  await inOneStatement(check, database.subject('table', table), async (server) => {
-    const [row] = await database.query(server, text, [table.oid], size.bytes);
-    if (row !== undefined)
-      throw new Damage(`the visibility map wrongly calls row ${String(row['t_ctid'])} visible to all`);
-  });
+  await inOneStatement(
+    check,
+    { visibility: size.blocks * blockBytes },
+    database.subject('table', table),
+    async (server) => {
+      const [row] = await database.query(server, text, [table.oid], size.bytes);
+      if (row !== undefined)
+        throw new Damage(`the visibility map wrongly calls row ${String(row['t_ctid'])} visible to all`);
+    },
+  );
 }
 
 /** Also checks that the index has an entry for every row, which reads the whole table. */
-export async function checkIndex(index: Relation, check: StructureCheck): Promise<void> {
+export async function checkIndex(index: Relation, bytes: number, check: StructureCheck): Promise<void> {
   const { database, schemas, size } = check;
   const { primary, limits } = database.inspection;
   const text = `select ${schemas.amcheck}.bt_index_check($1::oid::regclass, $2::boolean)`;
-  await inOneStatement(check, database.subject('index', index), async (server) => {
-    try {
-      await database.query(server, text, [index.oid, true], 2 * size.bytes);
-    } catch (error) {
-      if (!failedExpression.test(codeOf(error))) throw error;
-      await database.query(server, text, [index.oid, false], size.bytes);
-      const why = `its expression fails, as it would in REINDEX: ${messageOf(error)}`;
-      if (server === primary)
-        limits.push(`${index.name} in database ${database.name} is not compared with its table; ${why}`);
-    }
-  });
+  await inOneStatement(
+    check,
+    { index: size.blocks * blockBytes + bytes },
+    database.subject('index', index),
+    async (server) => {
+      try {
+        await database.query(server, text, [index.oid, true], 2 * size.bytes);
+      } catch (error) {
+        if (!failedExpression.test(codeOf(error))) throw error;
+        await database.query(server, text, [index.oid, false], size.bytes);
+        const why = `its expression fails, as it would in REINDEX: ${messageOf(error)}`;
+        if (server === primary)
+          limits.push(`${index.name} in database ${database.name} is not compared with its table; ${why}`);
+      }
+    },
+  );
 }
 
 /**
@@ -86,18 +105,20 @@ export async function checkIndex(index: Relation, check: StructureCheck): Promis
  */
 async function inOneStatement(
   { database: { name, inspection }, size, servers }: StructureCheck,
+  reads: Work,
   subject: Subject,
   work: (server: Server) => Promise<void>,
 ): Promise<void> {
-  if (size.bytes <= statementBytes) {
-    await inspection.ask(servers, subject, work);
-    return;
-  }
-  await inspection.withSessions({ database: name }, async (sql) => {
+  const ask = async () => inspection.ask(servers, subject, work);
+  const askWithSnapshot = async (sql: Sql) => {
     const text = 'begin isolation level repeatable read read only; select 1';
     // without the snapshot the check is still right, and reports a conflict as a gap
     await sql.query(inspection.primary.endpoint, text, { deadline: deadlineFor() }).catch(() => undefined);
     await inspection.catchUp();
-    await inspection.ask(servers, subject, work);
-  });
+    return ask();
+  };
+  if (servers.length === 0) return;
+  await inspection.jobs.run(reads, async () =>
+    size.bytes <= statementBytes ? ask() : inspection.withSessions({ database: name }, askWithSnapshot),
+  );
 }

@@ -1,5 +1,5 @@
 /** Checks that all servers hold the same, intact data while clients keep writing, and records the result. */
-import * as z from 'zod';
+import { randomUUID } from 'node:crypto';
 import { commandName } from '../../base/commands.mjs';
 import { stoppableClock } from '../lib/cancellation.js';
 import type { Report } from '../lib/report.js';
@@ -8,21 +8,25 @@ import { openClusterSql, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
 import type { SessionOptions, Sql } from '../access/sql.js';
 import { newestTerm, primaryOf, type ClusterView } from '../access/view.js';
-import { checkDatabase } from './database.js';
+import { runChecks } from './checks.js';
+import { Estimate } from './estimate.js';
 import { deadlineFor, Inspection } from './inspection.js';
-import type { Owner } from './owners.js';
-import { checkPages } from './pages.js';
-import { readerRole } from './reader.js';
+import { Jobs } from './jobs.js';
+import { jobsWithin, type Load } from './load.js';
 import { readVerification, saveVerification } from '../access/verification-record.js';
-import { AbandonedError, Replay } from './replay.js';
+import { AbandonedError, Replay, type Server } from './replay.js';
+import { Resumption } from './resumption.js';
+import { factsOf } from './server-facts.js';
+import { openPool } from './session-pool.js';
 import { withOpenFindings, type Verification } from '../access/verification.js';
-import { checkStoredPages } from './stored-pages.js';
-import { checkWal } from './wal.js';
 
 export interface VerifyOptions {
   readonly report: Report;
   /** Aborted by Ctrl-C. */
   readonly end: AbortSignal;
+  readonly load: Load;
+  /** Discards the progress of a stopped run. @default false */
+  readonly fresh?: boolean;
   /** Identifies the deploy that asks. @default - none does */
   readonly deploy?: string;
   /** The servers are replaced next by an image that repairs their WAL, so that is not read. @default false */
@@ -32,50 +36,96 @@ export interface VerifyOptions {
 /** Milliseconds for each query about the cluster's state: the checks keep the servers busy. */
 export const viewDeadline = 10_000;
 
-/** datconnlimit is -2 for the remains of an interrupted DROP DATABASE. */
-const databasesSql = `
-  select oid, datname as name, datallowconn as open, coalesce(pg_database_size(oid), 0)::float8 as bytes
-    from pg_database where datconnlimit <> -2 order by datname <> 'postgres', datname`;
-
-const databaseSchema = z.object({ oid: z.number(), name: z.string(), open: z.boolean(), bytes: z.number() });
+/** The lock of a runner that has vanished without closing its connection ends by itself. A live one renews it. */
+const lockSettings = { idle_session_timeout: '5min' };
 
 /** @throws AbandonedError without a primary, when it changes meanwhile, or while another verification runs */
 export async function verifyCluster(live: Live, options: VerifyOptions): Promise<Verification> {
-  const look = async () => readExistingCluster({ ...live, deadline: viewDeadline });
-  const view = membersOnly(await look());
-  const term = newestTerm(view);
-  const inspection = beginInspection(live, view, options.end);
+  const view = membersOnly(await look(live));
+  const { end } = options;
+  const stop = new AbortController();
+  const interrupt = () => {
+    stop.abort(end.reason);
+  };
+  end.throwIfAborted();
+  const { inspection, close } = beginInspection(live, view, options.load, stop);
+  end.addEventListener('abort', interrupt);
+  try {
+    return await inspection.withSessions({ lasting: true, settings: lockSettings }, async (lock) => {
+      const keepLock = async () => excludeOtherRuns(lock, inspection);
+      await keepLock();
+      return inspection.withSessions({}, async (sql) => inspect({ live, view, inspection, sql, keepLock }, options));
+    });
+  } finally {
+    end.removeEventListener('abort', interrupt);
+    close();
+  }
+}
+
+interface Run {
+  readonly live: Live;
+  readonly view: ClusterView;
+  readonly inspection: Inspection;
+  readonly sql: Sql;
+  readonly keepLock: () => Promise<void>;
+}
+
+async function inspect({ live, view, inspection, sql, keepLock }: Run, options: VerifyOptions): Promise<Verification> {
+  const { report, deploy, fresh = false, repairsWal = false } = options;
   const { primary, findings, gaps, limits } = inspection;
-  return inspection.withSessions({}, async (sql) => {
-    await excludeOtherRuns(sql, inspection);
-    const { bytes, closed } = await runChecks(inspection, sql, live, options);
-    const after = await look();
+  const term = newestTerm(view);
+  const expectSameTerm = async () => {
+    const now = await look(live);
     // a deposed primary may have shown rows that the others never get
-    if (newestTerm(after) !== term) {
-      throw new AbandonedError('there was an election meanwhile, so the servers could not be compared; run it again');
-    }
-    const servers = view.nodes.map(({ container }) => container);
-    const { deploy } = options;
-    const now = {
-      at: new Date().toISOString(),
-      primary: primary.container,
-      term,
-      servers,
-      bytes,
-      findings,
-      gaps,
-      limits,
-    };
-    const result = withOpenFindings(
-      { ...now, ...(deploy !== undefined && { deploy }) },
-      (await readVerification(live, after)) ?? null,
-      closed,
-    );
-    const problem = await saveVerification(live.docker, result);
-    if (problem !== undefined)
-      options.report.note(`warning: ${commandName('status')} will not show this result: ${problem}`);
-    return result;
-  });
+    if (newestTerm(now) === term) return now;
+    throw new AbandonedError('there was an election meanwhile, so the servers could not be compared; run it again');
+  };
+  const servers = view.nodes.map(({ container }) => container);
+  const data = await admitServers(inspection, options);
+  const last = await readVerification(live, view, viewDeadline);
+  const tools = { docker: live.docker, report, keepLock, expectSameTerm };
+  const resumption = new Resumption(inspection, { term, servers, data, last }, tools);
+  const position = await resumption.begin(sql, fresh);
+  const { bytes, closed } = await resumption.saving(async () =>
+    runChecks(inspection, sql, { docker: live.docker, report, position, repairsWal }),
+  );
+  const after = await expectSameTerm();
+  for (const [server, { identity }] of await factsOf(inspection)) {
+    if (identity !== data[server.container]) inspection.leaveOut(server, 'its data was replaced meanwhile');
+  }
+  const now = {
+    at: new Date().toISOString(),
+    ...resumption.period,
+    primary: primary.container,
+    term,
+    servers,
+    bytes,
+    findings,
+    gaps,
+    limits: [...new Set(limits)],
+    ...(deploy !== undefined && { deploy }),
+  };
+  const result = withOpenFindings(now, (await readVerification(live, after, viewDeadline)) ?? last ?? null, closed);
+  const problem = await saveVerification(live.docker, result);
+  if (problem !== undefined) report.note(`warning: ${commandName('status')} will not show this result: ${problem}`);
+  await resumption.discard();
+  return result;
+}
+
+async function look(live: Live): Promise<ClusterView> {
+  return readExistingCluster({ ...live, deadline: viewDeadline });
+}
+
+/** Fits the jobs to the servers' free connections. @returns the identity of each container's data */
+async function admitServers(inspection: Inspection, { load, report }: VerifyOptions): Promise<Record<string, string>> {
+  const facts = await factsOf(inspection);
+  const free = Math.min(...[...facts.values()].map(({ freeConnections }) => freeConnections));
+  const jobs = jobsWithin(free, load.jobs);
+  if (jobs < load.jobs) report.note(`--jobs is lowered to ${jobs}: a server has only ${free} free connections`);
+  inspection.jobs.limitTo(jobs);
+  // an identity that is not known equals no other
+  const identityOf = (server: Server) => facts.get(server)?.identity ?? randomUUID();
+  return Object.fromEntries(inspection.servers.map((server) => [server.container, identityOf(server)]));
 }
 
 /** A server that a deploy is adding has no data yet. */
@@ -84,7 +134,7 @@ function membersOnly(view: ClusterView): ClusterView {
   return view.members.length === 0 ? view : { ...view, nodes };
 }
 
-function beginInspection(live: Live, view: ClusterView, end: AbortSignal): Inspection {
+function beginInspection(live: Live, view: ClusterView, load: Load, stop: AbortController) {
   const { docker, prefix, secrets, sql } = live;
   if (secrets === undefined || sql === undefined) {
     throw new AbandonedError(`the superuser password is not known; run ${commandName('start')} first`);
@@ -98,14 +148,21 @@ function beginInspection(live: Live, view: ClusterView, end: AbortSignal): Inspe
   const standbys = others.flatMap(({ container, endpoint, postgres }) =>
     endpoint !== undefined && postgres.accepting ? [{ container, endpoint }] : [],
   );
-  const replay = new Replay(sql, stoppableClock(live.clock, end), primary, newestTerm(view));
   const open = (options: SessionOptions) => openClusterSql(docker, prefix, secrets.superuser_password, options);
-  const inspection = new Inspection(primary, standbys, { replay, open, end });
+  const sessions = openPool(() => open({}));
+  const replay = new Replay(sessions, stoppableClock(live.clock, stop.signal), primary, newestTerm(view));
+  const jobs = new Jobs(load, new Estimate(load, () => live.clock.now()), stop);
+  const inspection = new Inspection(primary, standbys, { replay, open, stop }, jobs);
   for (const { container, postgres } of others) {
     if (!postgres.accepting)
       inspection.gaps.push({ server: container, problem: `it does not answer: ${postgres.problem}` });
   }
-  return inspection;
+  return {
+    inspection,
+    close: () => {
+      sessions.close();
+    },
+  };
 }
 
 /** Two runs would remove each other's extensions. The lock lasts as long as the session. */
@@ -114,56 +171,4 @@ async function excludeOtherRuns(sql: Sql, { primary }: Inspection): Promise<void
   const [row] = await sql.query(primary.endpoint, text, { deadline: deadlineFor() });
   if (row?.['taken'] !== true)
     throw new AbandonedError('another verification of the data is running; wait until it has ended');
-}
-
-/** @returns the size of the databases, and the names of those that allow no connections */
-async function runChecks(inspection: Inspection, sql: Sql, live: Live, { report, repairsWal = false }: VerifyOptions) {
-  const found = await report.step('compare the files', async (progress) => checkStoredPages(inspection, progress));
-  const spared = spare(inspection, found);
-  // it has the shared catalogs, and the other checks run in it
-  if (spared.databases.includes('postgres')) return { bytes: 0, closed: [] };
-  const rows = await sql.query(inspection.primary.endpoint, databasesSql, { deadline: deadlineFor() });
-  const databases = z.array(databaseSchema).parse(rows);
-  await report.step('read the page checksums', async (progress) => checkPages(inspection, progress));
-  for (const database of databases.filter(({ name, open }) => open && !spared.databases.includes(name))) {
-    const tables = spared.tables
-      .filter((one) => one.database === database.name)
-      .flatMap(({ oid, table }) => [oid, table]);
-    await report.step(`read database ${database.name}`, async (progress) =>
-      checkDatabase(inspection, database, tables, progress),
-    );
-    // it is still there if the database was dropped meanwhile
-    await sql
-      .query(inspection.primary.endpoint, `drop role if exists ${readerRole(database.oid)}`, {
-        deadline: deadlineFor(),
-      })
-      .catch(() => undefined);
-  }
-  const closed = databases.filter(({ name, open }) => !open && name !== 'template0').map(({ name }) => name);
-  inspection.limits.push(
-    ...closed.map((name) => `database ${name} allows no connections: only its page checksums are checked`),
-  );
-  if (repairsWal) {
-    inspection.limits.push('the retained WAL was not read');
-    // the servers are about to restart, and should need no WAL that the old image may have overwritten
-    await inspection.checkpoint();
-  } else await report.step('read the retained WAL', async (progress) => checkWal(inspection, live.docker, progress));
-  return { bytes: databases.reduce((sum, { bytes }) => sum + bytes, 0), closed };
-}
-
-/** Records what is left unread because of the damage in `found`. Every query in a database reads its catalogs. */
-function spare({ servers, gaps, limits }: Inspection, found: readonly Owner[]) {
-  const why = 'a read on the primary would overwrite pages on the standbys';
-  const tables = found.filter(({ isIndex, isSystem }) => !isIndex && !isSystem);
-  const catalogs = found.filter(({ isIndex, isSystem }) => !isIndex && isSystem);
-  const databases = [...new Set(catalogs.map(({ database }) => database))];
-  limits.push(
-    ...tables.map(({ relation, database }) => `${relation} in database ${database} is read no further: ${why}`),
-  );
-  for (const database of databases) {
-    const place = database === 'postgres' ? {} : ({ check: 'table', database } as const);
-    const problem = `it is read no further, because a catalog is damaged and ${why}`;
-    gaps.push(...servers.map(({ container }) => ({ server: container, ...place, problem })));
-  }
-  return { tables, databases };
 }

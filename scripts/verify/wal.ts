@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { lsnOf, positionOf } from '../lib/lsn.js';
 import type { Docker } from '../access/docker.js';
+import { rangesOf, type Range } from './blocks.js';
 import { Damage, deadlineFor, type Inspection } from './inspection.js';
 import { extension, withInstalled } from './installation.js';
 import type { Server } from './replay.js';
@@ -23,7 +24,7 @@ const filesSql = `
 
 const filesSchema = z.object({ names: z.array(z.string()), segmentBytes: z.number(), keptFrom: z.number() });
 
-export async function checkWal(inspection: Inspection, docker: Docker, progress: (line: string) => void) {
+export async function checkWal(inspection: Inspection, docker: Docker) {
   await inspection.ask(inspection.servers, { check: 'links' }, async (server) => expectNoLinks(docker, server));
   await inspection.withSessions({}, async (sql) => {
     const query = async ({ endpoint }: Server, text: string, values: readonly unknown[] = []) =>
@@ -44,23 +45,39 @@ export async function checkWal(inspection: Inspection, docker: Docker, progress:
         const text = `select count(*) from ${schema}.pg_get_wal_stats($1::pg_lsn, $2::pg_lsn, false)`;
         await query(server, text, [lsnOf(from), lsnOf(to)]);
       };
-      await inspection.ask(inspection.servers, subject, async (server) => {
-        for (let from = await list(server); from < end;) {
-          progress(`${server.container}: ${Math.ceil((end - from) / 1024 ** 2)} MiB left`);
-          // the last range is the longest, so that a record begins in it
-          const to = end - from < 2 * statementBytes ? end : from + statementBytes;
-          from = await read(server, from, to).then(
-            () => to,
-            async (error: unknown) => {
-              const oldest = await list(server);
-              if (oldest <= from) throw error;
-              return oldest; // a checkpoint has removed it meanwhile
-            },
-          );
-        }
-      });
+      const oldest = await inspection.ask(inspection.servers, subject, list);
+      const readRange = async (range: Range) => {
+        const servers = [...oldest.keys()];
+        const answers = await inspection.ask(servers, subject, async (server) => {
+          for (let from = Math.max(range.from, oldest.get(server) ?? end); from < range.to;) {
+            from = await read(server, from, range.to).then(
+              () => range.to,
+              async (error: unknown) => {
+                const now = await list(server);
+                if (now <= from) throw error;
+                return now; // a checkpoint has removed it meanwhile
+              },
+            );
+          }
+        });
+        for (const server of servers) if (!answers.has(server)) oldest.delete(server);
+      };
+      const { jobs } = inspection;
+      const begin = Math.min(end, ...oldest.values());
+      jobs.estimate.expect({ wal: end - begin });
+      await jobs.each(walRanges(begin, end), async (range) =>
+        jobs.run({ wal: range.to - range.from }, async () => readRange(range)),
+      );
+      const containers = inspection.servers.map(({ container }) => container);
+      inspection.arrange(({ check, server }) => (check === 'wal' ? containers.indexOf(server) : undefined));
     });
   });
+}
+
+/** The last range is the longest, so that a record begins in it. */
+function walRanges(from: number, end: number): Range[] {
+  const ranges = rangesOf({ from, to: end - statementBytes }, statementBytes, false);
+  return ranges.map((range, index) => (index === ranges.length - 1 ? { ...range, to: end } : range));
 }
 
 /** PostgreSQL recycles each name by itself, so two segments that share a file overwrite each other. */

@@ -14,7 +14,9 @@ import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import { newestTerm } from '../../access/view.js';
-import { mayDiffer, mayShareWal } from '../../verify/older-images.js';
+import { costOfComparison, whyCompared } from '../../verify/comparison.js';
+import { loadOf } from '../../verify/load.js';
+import { mayShareWal } from '../../verify/older-images.js';
 import { readVerification } from '../../access/verification-record.js';
 import { disagreementsOf, type Verification } from '../../access/verification.js';
 import { detailLines } from '../../verify/summary.js';
@@ -40,9 +42,8 @@ export async function expectAgreement(live: Live, report: Report, { declared, re
     const objects = await live.docker.objects(live.prefix);
     const view = await readExistingCluster({ ...live, deadline: viewDeadline }, { objects });
     if (view.members.length === 1 || (replaced !== undefined && !isServing(view, replaced))) return;
-    const isUpgrade = mayDiffer(objects.containers);
-    const last = await readVerification(live, view);
-    if (!isUpgrade && last !== undefined && (last === null || disagreementsOf(last).length === 0)) return;
+    const last = await readVerification(live, view, viewDeadline);
+    if (whyCompared(objects.containers, last) === undefined) return;
     const { pid, started } = ownerOfRun();
     const deploy = `${pid} ${started}`;
     // only an election leads to a rewind
@@ -50,9 +51,17 @@ export async function expectAgreement(live: Live, report: Report, { declared, re
       refuseUnlessAgreed(last, declared);
       return;
     }
+    const load = loadOf({});
+    report.note(`The servers are compared first. That reads ${await costOfComparison(live, view, load)}.`);
     await report.step('the servers hold the same data', async (progress) => {
       const repairsWal = mayShareWal(objects.containers);
-      const options = { report: throttledReport(progress), end: noCancellation.end, deploy, repairsWal };
+      const options = {
+        report: { ...throttledReport(progress), note: progress },
+        end: noCancellation.end,
+        load,
+        deploy,
+        repairsWal,
+      };
       refuseUnlessAgreed(await verifyCluster(live, options), declared);
     });
   };

@@ -40,7 +40,8 @@ import { withoutCredentials } from '../../plan/redact.js';
 import { withHolders, withReleases, withRestarts, type ReviewInput, type Situation } from '../../plan/situation.js';
 import { review, type Review } from '../../plan/review.js';
 import { readPlan, type TerraformPlan } from '../../plan/terraform-plan.js';
-import { mayDiffer } from '../../verify/older-images.js';
+import { costOfComparison, whyCompared } from '../../verify/comparison.js';
+import { loadOf } from '../../verify/load.js';
 import { withVerification } from '../../access/verification-record.js';
 import { checkCatalog } from './catalog-checks.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
@@ -203,6 +204,7 @@ function whyUnrefreshed(situation: Situation, isBlind: boolean): string | undefi
 
 /** The running cluster, as far as it can be read. */
 async function readSituation(settings: Pick<ClusterSettings, 'prefix'>): Promise<Situation> {
+  const load = loadOf({});
   try {
     return await withLive(settings, async (live) => {
       const look = async () => readCluster(live);
@@ -211,7 +213,10 @@ async function readSituation(settings: Pick<ClusterSettings, 'prefix'>): Promise
       if (view === undefined) return { kind: 'absent' };
       if (live.sql !== undefined) {
         const { containers } = await answeringObjects(settings.prefix, live.docker);
-        return { kind: 'live', view: await withVerification(live, view), mayDiffer: mayDiffer(containers) };
+        const verified = await withVerification(live, view);
+        const reason = view.members.length > 1 ? whyCompared(containers, verified.verification) : undefined;
+        const comparison = reason && { reason, cost: await costOfComparison(live, view, load) };
+        return { kind: 'live', view: verified, comparison };
       }
       // as before a first deploy: there is no server to have the secrets
       if (view.nodes.every(({ unreachable }) => unreachable === true)) return { kind: 'live', view };

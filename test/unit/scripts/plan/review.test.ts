@@ -6,6 +6,7 @@ import { exitStatusOf, review, type Level, type Review } from '../../../../scrip
 import type { ReviewInput, Situation } from '../../../../scripts/plan/situation.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
 import type { ClusterView } from '../../../../scripts/access/view.js';
+import { whyCompared } from '../../../../scripts/verify/comparison.js';
 import type { Finding } from '../../../../scripts/access/verification.js';
 import { container, healthyView, withNode } from '../fakes.js';
 import { finding, first, result as verified } from '../verify/results.js';
@@ -347,6 +348,8 @@ function ledBy(count: number, leader: number): ClusterView {
   };
 }
 
+const cost = 'all data, 1.0 TiB on each server, and takes about 9h 58m';
+
 describe('the review of a plan', () => {
   it.each(cases)('of $title', async ({ title, level, status, ...rest }) => {
     const result = judged(rest);
@@ -422,7 +425,9 @@ describe('the review after a failed verification', () => {
   const roll = { ...deployed, image: 'postgres-pgraft:17-f5e4d3c2b1a0' };
   const after = (check: Finding['check']) => {
     const verification = verified({ findings: [finding(check, first)] });
-    return judged({ after: roll, situation: live({ ...healthyView(3), verification }) });
+    const reason = whyCompared([], verification);
+    const comparison = reason && { reason, cost };
+    return judged({ after: roll, situation: { kind: 'live', view: { ...healthyView(3), verification }, comparison } });
   };
 
   it('says that a roll stops while the servers differ', () => {
@@ -431,6 +436,7 @@ describe('the review after a failed verification', () => {
     expect(cares).toEqual([
       expect.stringContaining('The deploy compares the servers again, and stops unless they agree'),
     ]);
+    expect(cares[0]).toContain(`That reads ${cost}`);
     expect(verdict).toContain('the deploy cannot finish');
   });
 
@@ -446,14 +452,22 @@ describe('the review after a failed verification', () => {
 
 describe('the review of servers whose image could leave them different', () => {
   const roll = { ...deployed, image: 'postgres-pgraft:17-f5e4d3c2b1a0' };
-  const situation = { kind: 'live', view: healthyView(3), mayDiffer: true } as const;
+  const situation = { kind: 'live', view: healthyView(3), comparison: { reason: 'image', cost } } as const;
 
   it('announces the comparison, and does not promise that the roll succeeds', () => {
     expect(judged({ after: roll, situation })).toMatchObject({
       level: 'careful',
       outcome: 'unknown',
-      cares: [expect.stringContaining('The deploy compares them first')],
+      cares: [expect.stringMatching(`The deploy compares them first.* That reads ${cost}`)],
     });
+  });
+
+  it('announces it too if the last verification could not be read', () => {
+    const comparison = { reason: 'unknown', cost } as const;
+    expect(whyCompared([], undefined)).toBe(comparison.reason);
+    expect(judged({ after: roll, situation: { ...situation, comparison } }).cares).toEqual([
+      expect.stringMatching(`could not be read.* compares the servers first.* That reads ${cost}`),
+    ]);
   });
 
   it('announces none if no server is stopped', () => {

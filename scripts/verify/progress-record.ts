@@ -1,0 +1,26 @@
+/** Keeps the progress of a verification on the primary's volume. It counts for one term, so no other server needs it. */
+import type { Docker } from '../access/docker.js';
+import type { Sql } from '../access/sql.js';
+import { writeOnVolume } from '../access/verification-record.js';
+import { deadlineFor } from './inspection.js';
+import { progressSchema, type Progress } from './progress.js';
+import type { Server } from './replay.js';
+
+const path = '/var/lib/postgresql/cluster/verification-progress.json';
+
+/** @returns undefined if there is none */
+export async function readProgress(sql: Sql, { endpoint }: Server): Promise<Progress | 'unreadable' | undefined> {
+  const text = "select encode(pg_read_binary_file($1, true), 'base64') as bytes";
+  const [row] = await sql.query(endpoint, text, { values: [path], deadline: deadlineFor() });
+  if (typeof row?.['bytes'] !== 'string' || row['bytes'] === '') return undefined;
+  try {
+    return progressSchema.parse(JSON.parse(Buffer.from(row['bytes'], 'base64').toString()));
+  } catch {
+    return 'unreadable';
+  }
+}
+
+/** @param progress undefined to discard it @returns why that failed; undefined if it did not */
+export async function writeProgress(docker: Docker, { container }: Server, progress: Progress | undefined) {
+  return writeOnVolume(docker, container, path, progress === undefined ? '' : JSON.stringify(progress));
+}
