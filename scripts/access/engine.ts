@@ -19,6 +19,7 @@ import {
   UnreachableError,
   type DockerOutcome,
 } from './docker-errors.js';
+import type { RawListing } from './engine-api.js';
 import { runArguments, type TemporaryContainer } from './temporary-container.js';
 import type { RunOptions, Transport } from './transport.js';
 
@@ -120,6 +121,11 @@ export class Engine {
       .split('\n')
       .filter((line) => line !== '')
       .map((line) => line.split('\t'));
+  }
+
+  /** See Transport. */
+  async list(prefix: string): Promise<RawListing | undefined> {
+    return this.transport.list?.(prefix);
   }
 
   /** The JSON of `docker container inspect`, without the containers that the engine says are gone. */

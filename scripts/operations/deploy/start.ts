@@ -23,6 +23,7 @@ import { $, required } from '../../lib/shell.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { containersOf, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
+import { withShortWays } from '../../access/local-way.js';
 import { withDeployedLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
@@ -60,6 +61,10 @@ export interface StartOptions {
  * @throws UserError when a preflight check fails (nothing was created) or a later step fails; InterruptedError
  */
 export async function startCluster(given: ClusterSettings, options: StartOptions): Promise<ClusterView> {
+  return withShortWays(async () => checkAndStart(given, options));
+}
+
+async function checkAndStart(given: ClusterSettings, options: StartOptions): Promise<ClusterView> {
   const { prefix } = given;
   refuseDuringOperation(prefix);
   refuseDuringDeploy(prefix);
