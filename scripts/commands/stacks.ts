@@ -15,6 +15,7 @@ import { stackId } from '../../cluster/state-path.js';
 import { statusOf, waitForExit } from '../lib/command.js';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
 import { $ } from '../lib/shell.js';
+import { forgetInitialized, isInitialized, noteInitialized } from '../lib/terraform-init.js';
 import { refreshesWhatItForgets } from '../lib/terraform.js';
 
 const terraform = process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform';
@@ -29,8 +30,17 @@ export async function run(): Promise<number> {
   const status = await runChild(process.execPath, synthesis, projectDirectory, { CDKTF_OUTDIR: output });
   if (status !== 0) return status;
   const directory = join(output, 'stacks', stackId);
-  const initialized = await initialize(directory);
-  if (initialized !== 0) return initialized;
+  if (!isInitialized(directory, terraform)) {
+    const initialized = await initialize(directory);
+    if (initialized !== 0) return initialized;
+    noteInitialized(directory, terraform);
+  }
+  const ended = await change(action, directory);
+  if (ended !== 0) forgetInitialized(directory);
+  return ended;
+}
+
+async function change(action: string, directory: string): Promise<number> {
   const lost = await deployedOnLostMachines(directory);
   if (action === 'destroy' && lost.length > 0) {
     // a destroy ignores `removed` blocks, and would ask the machine
