@@ -17,6 +17,7 @@ import { revisions } from './revisions.js';
 import { roles } from './roles.js';
 import { session } from './session.js';
 import { sqlFunctions } from './sql-functions.js';
+import { firstStart, idleStart } from './starts.js';
 import { throughput } from './throughput.js';
 import { timeline } from './timeline.js';
 import { tls } from './tls.js';
@@ -31,6 +32,8 @@ export const benchmarks: readonly Benchmark[] = [
   noOp,
   roles,
   everyday,
+  idleStart,
+  firstStart,
   plan,
   changing,
   destroy(3),

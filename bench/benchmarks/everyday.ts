@@ -70,6 +70,6 @@ export function secondsOf({ status, output, milliseconds }: Ended): number {
   return milliseconds / 1000;
 }
 
-async function idsOf({ prefix }: ClusterProject): Promise<string> {
+export async function idsOf({ prefix }: ClusterProject): Promise<string> {
   return (await dockerLines('ps', '--all', '--quiet', '--filter', `label=pgraft.cluster=${prefix}`)).sort().join();
 }
