@@ -1,6 +1,6 @@
 /**
- * `node scripts/run.mjs stacks deploy|destroy <directory>`: the equivalent of `cdktf deploy` and `cdktf destroy`
- * without the cdktf CLI (decision 0025).
+ * `node scripts/run.mjs stacks deploy|destroy`: the equivalent of `cdktf deploy` and `cdktf destroy` without the cdktf
+ * CLI (decision 0025). It is an early process (early-process.mjs), and CDKTF_OUTDIR names its directory.
  */
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -13,35 +13,47 @@ import { lostAddresses } from '../../cluster/machine-addresses.js';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { stackId } from '../../cluster/state-path.js';
 import { statusOf, waitForExit } from '../lib/command.js';
+import { awaitBegin, letBegin } from '../lib/early-process.mjs';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
 import { $ } from '../lib/shell.js';
 import { forgetInitialized, isInitialized, noteInitialized } from '../lib/terraform-init.js';
 import { refreshesWhatItForgets } from '../lib/terraform.js';
 
-const terraform = process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform';
 const initLimit = 600_000;
 const listLimit = 60_000;
 
-export const command = new Command('stacks').argument('<action>').argument('<directory>');
+export const command = new Command('stacks').argument('<action>');
 
 export async function run(): Promise<number> {
-  const [action = '', output = ''] = command.args;
-  const synthesis = [join(programDirectory, 'scripts/synth.mjs')];
-  const status = await runChild(process.execPath, synthesis, projectDirectory, { CDKTF_OUTDIR: output });
+  const [action = ''] = command.args;
+  const synthesis = spawn(process.execPath, [join(programDirectory, 'scripts/synth-early.mjs')], {
+    cwd: projectDirectory,
+    stdio: ['pipe', 'inherit', 'inherit'],
+  });
+  const begin = async () => {
+    const mayBegin = await awaitBegin();
+    if (mayBegin) letBegin(synthesis, process.env);
+    else synthesis.kill();
+    return mayBegin;
+  };
+  const [hasBegun, status] = await Promise.all([begin(), waitForExit(synthesis)]);
+  if (!hasBegun) return 1;
   if (status !== 0) return status;
+  const { CDKTF_OUTDIR: output = '', TERRAFORM_BINARY_NAME: terraform = 'terraform' } = process.env;
+  delete process.env['CDKTF_OUTDIR'];
   const directory = join(output, 'stacks', stackId);
   if (!isInitialized(directory, terraform)) {
-    const initialized = await initialize(directory);
+    const initialized = await initialize(terraform, directory);
     if (initialized !== 0) return initialized;
     noteInitialized(directory, terraform);
   }
-  const ended = await change(action, directory);
+  const ended = await change(action, terraform, directory);
   if (ended !== 0) forgetInitialized(directory);
   return ended;
 }
 
-async function change(action: string, directory: string): Promise<number> {
-  const lost = await deployedOnLostMachines(directory);
+async function change(action: string, terraform: string, directory: string): Promise<number> {
+  const lost = await deployedOnLostMachines(terraform, directory);
   if (action === 'destroy' && lost.length > 0) {
     // a destroy ignores `removed` blocks, and would ask the machine
     const forgotten = await runChild(terraform, ['state', 'rm', ...lost], directory);
@@ -52,7 +64,7 @@ async function change(action: string, directory: string): Promise<number> {
 }
 
 /** The addresses in the state. If that cannot be listed, there are none, and the next command says why. */
-async function deployedOnLostMachines(directory: string): Promise<string[]> {
+async function deployedOnLostMachines(terraform: string, directory: string): Promise<string[]> {
   const possible = lostAddresses(machinesOf(loadSettings(projectDirectory)));
   if (possible.length === 0) return [];
   const { stdout } = await $({ cwd: directory, timeout: listLimit, input: '' })`${terraform} state list`;
@@ -68,7 +80,7 @@ function argumentsOf(action: string): string[] {
 }
 
 /** Prints only on failure: the usual output is meant for people who run Terraform directly. */
-async function initialize(directory: string): Promise<number> {
+async function initialize(terraform: string, directory: string): Promise<number> {
   const init = async () => $({ cwd: directory, timeout: initLimit, input: '' })`${terraform} init -input=false`;
   if ((await init()).exitCode === 0) return 0;
   // retry without the lock file, which may pin another version or build of the provider
@@ -79,10 +91,9 @@ async function initialize(directory: string): Promise<number> {
 }
 
 /** The child inherits stdout and stderr, so that Terraform can still write if it outlives this process. */
-async function runChild(program: string, args: readonly string[], cwd: string, env = {}): Promise<number> {
+async function runChild(program: string, args: readonly string[], cwd: string): Promise<number> {
   const child = spawn(program, [...args], {
     cwd,
-    env: { ...process.env, ...env },
     stdio: ['ignore', 'inherit', 'inherit'],
   });
   return waitForExit(child);

@@ -1,4 +1,5 @@
 /** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
+import type { ChildProcess } from 'node:child_process';
 import { commandName } from '../../../base/commands.mjs';
 import { catalogOf } from '../../../cluster/catalog.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
@@ -20,7 +21,7 @@ import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../
 import { programDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { $, required } from '../../lib/shell.js';
-import { findTerraform, runStacks } from '../../lib/terraform.js';
+import { findTerraform, runStacks, withEarlyDeploy } from '../../lib/terraform.js';
 import { containersOf, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
 import { withShortWays } from '../../access/local-way.js';
@@ -55,16 +56,20 @@ export interface StartOptions {
   readonly output: (line: string) => void;
 }
 
+interface Starting extends StartOptions {
+  readonly early: ChildProcess;
+}
+
 /**
  * Creates what is missing, starts stopped containers, and waits until npm run status would call the cluster healthy.
  *
  * @throws UserError when a preflight check fails (nothing was created) or a later step fails; InterruptedError
  */
 export async function startCluster(given: ClusterSettings, options: StartOptions): Promise<ClusterView> {
-  return withShortWays(async () => checkAndStart(given, options));
+  return withEarlyDeploy(async (early) => withShortWays(async () => checkAndStart(given, { ...options, early })));
 }
 
-async function checkAndStart(given: ClusterSettings, options: StartOptions): Promise<ClusterView> {
+async function checkAndStart(given: ClusterSettings, options: Starting): Promise<ClusterView> {
   const { prefix } = given;
   refuseDuringOperation(prefix);
   refuseDuringDeploy(prefix);
@@ -129,7 +134,7 @@ async function startClusterLocked(
   settings: ClusterSettings,
   cluster: HookCluster,
   terraform: string,
-  { report, beforeDeploy, confirm, output, isRestored, isNewHere }: StartOptions & { readonly isNewHere: boolean },
+  { report, beforeDeploy, confirm, output, isRestored, isNewHere, early }: Starting & { readonly isNewHere: boolean },
 ): Promise<ClusterView> {
   const { prefix } = settings;
   const docker = openDocker();
@@ -144,7 +149,7 @@ async function startClusterLocked(
   await confirm?.(settings, isNewHere);
   await markDeploy(prefix, docker);
   changeRecord(prefix, { unfinished: true });
-  const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
+  const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output, early);
   if (status !== 0 && interruptedBy !== undefined) {
     throw new InterruptedError(
       interruptedBy,
