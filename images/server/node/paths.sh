@@ -75,6 +75,7 @@ restore_dir="$socket_dir/restore"
 replay_dir="$restore_dir/replay"
 search_file="$socket_dir/pgraft-node.search" # why the last search found no primary (primary.sh)
 gauges_file="$node_root/dev/shm/pgraft-node.gauges" # in memory, because it has to tell of a full disk (gauges.sh)
+rewind_output_file="$node_root/dev/shm/pgraft-node.rewind" # in memory too: a lost line could hide that it has written
 extension_dir="$node_root/usr/share/postgresql/17/extension"
 log_file="$node_root/var/log/postgresql/postgresql-17-main.log"
 owned_settings_file="$node_root/usr/share/postgresql/17/pgraft_owned_settings"

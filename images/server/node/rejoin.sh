@@ -77,7 +77,7 @@ aim_at_primary() {
     drop_rejoin_request
     return
   fi
-  if [[ "${rejoin[how]}" == rewind && "${rejoin[state]}" == requested ]] && ((primary_term > rejoin[term])); then
+  if [[ "${rejoin[how]}" == rewind && "${rejoin[state]}" == requested ]] && ((primary_term > rejoin[term])) && ! is_same_fork; then
     cancel_rewind
     return
   fi

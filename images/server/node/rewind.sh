@@ -6,15 +6,21 @@
 rewind_tries=3 # of pg_rewind, as long as it changes nothing
 
 rewind_data() {
-  local try
+  local try lack
   record_own_checkpoint
   pgraft-data prepare "$data_dir" "$rejoin_file" # a power cut may have lost a history file
   read_rejoin && [[ "${rejoin[how]}" == rewind ]] || return 0
+  lack="$(lack_of_room_to_rewind)" # it may take long, so the primary is confirmed afterwards
   confirm_source # while the data can still be started, should the primary be gone
   [[ -n "$aimed" ]] || return 0
   if ! is_ancestor || ! has_own_checkpoint; then
     note "pg_rewind cannot be trusted with this data, see the line above: clones instead"
     rejoin_by_clone # `how` stays while the data is intact: it tells that the data may make room
+    return
+  fi
+  if [[ -n "$lack" ]]; then
+    note "$lack: clones instead, which copies no retained WAL"
+    rejoin_by_clone
     return
   fi
   give_up_data
@@ -43,7 +49,7 @@ confirm_source() {
   while [[ -z "$source_history" ]]; do
     aim_at_primary
     [[ -n "$aimed" ]] || return 0
-    source_history="$(promotion_history)" || true # the loop retries
+    source_history="$(promotion_history "${rejoin[host]}" "${rejoin[port]}" "${rejoin[term]}")" || true # the loop retries
     [[ -n "$source_history" ]] || tick
   done
 }
@@ -86,10 +92,20 @@ is_fork_in_own_wal() {
   fi
 }
 
-# promotion_history: prints the primary's history if it is still confirmed. It may have died since the last query.
+# promotion_history <host> <port> <term>: prints the primary's history if it is still confirmed. It may have died since the last query.
 promotion_history() {
-  query_member "${rejoin[host]}" "${rejoin[port]}" "SELECT convert_from(pg_read_binary_file('pgraft.chain'), 'UTF8')
-    FROM pgraft_get_cluster_status() AS s WHERE $is_confirmed AND s.promotion_term = ${rejoin[term]}" ' replication=database'
+  query_member "$1" "$2" "SELECT convert_from(pg_read_binary_file('pgraft.chain'), 'UTF8')
+    FROM pgraft_get_cluster_status() AS s WHERE $is_confirmed AND s.promotion_term = $3" ' replication=database'
+}
+
+# is_same_fork: after find_primary has found a newer term. The same server may have been cloned from a primary in between,
+# whose history this data fits. If it still has the promotion from which the data diverged, the fork is the same.
+is_same_fork() {
+  local history
+  [[ "$primary_node" == "${rejoin[node]}" ]] || return 1
+  history="$(promotion_history "$primary_host" "$primary_port" "$primary_term")" || history=''
+  [[ -n "$history" ]] || fail "the primary of term $primary_term does not tell its promotion history; it is asked again"
+  grep -Eq "^[0-9]+ ${rejoin[term]} " <<<"$history"
 }
 
 # is_ancestor: pg_rewind tells promotions apart by their timeline numbers, which repeat after an abandoned one (R1).
@@ -103,15 +119,11 @@ fork=''       # the LSN at which pg_rewind says the histories diverge
 common=()     # the timeline and LSN of what it takes for the last common checkpoint
 
 # run_pg_rewind: finding nothing to do counts as a failure, because the role worker saw the histories differ.
-# pg_rewind turns statement_timeout off by itself, but a short one cancels that very statement.
 run_pg_rewind() {
-  local output status=0
+  local output status
   cut_off='' fork=''
-  output="$(
-    PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options" LC_ALL=C pg_rewind --target-pgdata "$data_dir" \
-      --no-ensure-shutdown --sync-method=syncfs --progress --source-server "$(member_connection "${rejoin[host]}" "${rejoin[port]}") dbname=postgres" 2>&1
-  )" || status=$?
-  grep -v 'kB (.*%) copied' <<<"$output" >&2 || true
+  connect_and_rewind
+  printf '%s\n' "$output" >&2
   [[ "$output" != *'need to copy'* ]] || untouched=''
   [[ "$output" != *'connection to server'*' failed: '* && "$output" != *'server closed the connection'* ]] || cut_off=yes
   if [[ "$output" =~ 'diverged at WAL location '($lsn_pattern) ]]; then
@@ -136,23 +148,41 @@ control_value() {
 
 connect_retry_ms=30000 # after this the data is cloned, which needs only replication connections
 
-# pg_rewind <arguments>: wraps the program, and retries while the primary has no free connection. pg_rewind cannot use a
-# replication connection, and reconnecting clients occupy even the reserved ones while they log in. Retrying is safe,
-# because it changes nothing before it connects.
-pg_rewind() {
-  local output status
+# connect_and_rewind: sets `output` and `status`, and retries while the primary has no free connection. pg_rewind cannot
+# use a replication connection, and reconnecting clients occupy even the reserved ones while they log in. Retrying is
+# safe, because it changes nothing before it connects.
+connect_and_rewind() {
   clock
   local until=$((now + connect_retry_ms))
   while true; do
-    status=0
-    output="$(command pg_rewind "$@" 2>&1)" || status=$?
+    watched_pg_rewind
     clock
-    if ((status == 0 || now >= until)) || [[ "$output" != *' failed: FATAL: '*@(too many|connection slots)* ]]; then
-      printf '%s\n' "$output"
-      return "$status"
-    fi
+    ((status != 0 && now < until)) && [[ "$output" == *' failed: FATAL: '*@(too many|connection slots)* ]] || return 0
     tick
   done
+}
+
+# watched_pg_rewind: sets `output` and `status`. It is stopped at the disk's reserve (R31); the clone then takes the
+# place of the half rewound data. pg_rewind turns statement_timeout off by itself, but a short one cancels that very
+# statement.
+watched_pg_rewind() {
+  local rewinder limiter
+  status=0
+  PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options" LC_ALL=C pg_rewind --target-pgdata "$data_dir" \
+    --no-ensure-shutdown --sync-method=syncfs --progress --source-server "$(member_connection "${rejoin[host]}" "${rejoin[port]}") dbname=postgres" \
+    >"$rewind_output_file" 2>&1 &
+  rewinder=$!
+  limit_rate "$rewinder" &
+  limiter=$!
+  if ! watch_copy "$rewinder" "$rewind_output_file"; then
+    kill -KILL "$rewinder" 2>/dev/null || true
+    untouched=''
+    note "pg_rewind is stopped with $((free_bytes / megabyte)) MB free, before it fills the disk"
+  fi
+  wait "$rewinder" 2>/dev/null || status=$?
+  wait "$limiter" || true
+  drop_progress "$rewind_output_file"
+  output="$(<"$rewind_output_file")"
 }
 
 # has_wal_to_fork: pg_rewind succeeds even if the WAL with which replay must begin is gone.

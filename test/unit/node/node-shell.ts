@@ -49,7 +49,7 @@ export class NodeShell {
   readonly root = mkdtempSync(join(tmpdir(), 'pgraft-node-'));
 
   constructor() {
-    for (const directory of [`${volume}/cluster`, 'var/run/postgresql', 'var/log/postgresql', 'bin']) {
+    for (const directory of [`${volume}/cluster`, 'var/run/postgresql', 'var/log/postgresql', 'dev/shm', 'bin']) {
       mkdirSync(join(this.root, directory), { recursive: true });
     }
     const installed = join(this.root, 'usr/share/postgresql/17');

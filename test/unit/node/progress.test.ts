@@ -20,7 +20,10 @@ const reports = `
   printf '   0/4096000 kB (0%%) copied\\n1024' >&2; sleep 0.1; printf '000/4096000 kB (25%%) copied\\n' >&2
   until bash '${script}' state >"$PGRAFT_ROOT/seen" && grep -q '^copied=[1-9]' "$PGRAFT_ROOT/seen"; do :; done`;
 
-it.each([['clone', 'pg_basebackup', 'copies the data of host2:5432']] as const)(
+it.each([
+  ['clone', 'pg_basebackup', 'copies the data of host2:5432'],
+  ['rewind', 'pg_rewind', 'rewinds to the history of host2:5432'],
+] as const)(
   'a %s shows its bytes, rate and time left while it runs, and keeps them out of the log',
   (how, program, message) => {
     node.request(how);

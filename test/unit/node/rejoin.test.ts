@@ -412,6 +412,24 @@ describe('R7: the primary', () => {
     expect(node.ran).toEqual([]);
   });
 
+  it('that has a new term is still the source of the rewind, without a start in between', () => {
+    node.request('rewind');
+    node.write('primary.chain', `${node.read('primary.chain')}5 9 0/6000000 4 2\n`);
+    node.primary('host2', { term: 9 });
+    run();
+    expectDone();
+    expect(node.rejoin()).toMatchObject({ how: 'rewind', term: '9' });
+  });
+
+  it("R1: that has taken another server's history between its two terms is compared again", () => {
+    node.request('rewind');
+    node.write('primary.chain', '2 1 0/3000148 1 1\n3 6 0/4000000 2 1\n4 8 0/4000100 3 3\n7 9 0/6000000 4 2\n');
+    node.primary('host2', { term: 9 });
+    run();
+    expect(node.started()).toBe('old');
+    expect(node.ran).toEqual([]);
+  });
+
   it('that is followed by a newer one during the recovery is left for that one', () => {
     node.request('rewind');
     node.primary('host2');
