@@ -56,5 +56,5 @@ export async function writeOnVolume(docker: Docker, container: string, file: str
       if (error instanceof UnreachableError) return { ok: false, problem: error.message };
       throw error;
     });
-  return ok ? undefined : (problem ?? 'the command has failed');
+  return ok ? undefined : problem;
 }

@@ -172,7 +172,7 @@ export class Inspection {
 
   /** Sorts the findings and gaps that have a rank among themselves, since jobs end in any order. */
   arrange(rankOf: (one: Gap) => number | undefined): void {
-    const arrange = <T extends Gap>(list: T[]) => {
+    const arrange = (list: Gap[]) => {
       const ranked = list.filter((one) => rankOf(one) !== undefined);
       ranked.sort((one, other) => (rankOf(one) ?? 0) - (rankOf(other) ?? 0)).reverse();
       for (const [index, one] of list.entries()) if (rankOf(one) !== undefined) list[index] = ranked.pop() ?? one;
