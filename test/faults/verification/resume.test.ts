@@ -31,15 +31,21 @@ describe('npm run verify, after a run was stopped,', () => {
     await client.query(`BEGIN; LOCK TABLE ${table}`);
     return work().finally(async () => client.end());
   };
-  const stopped = async (flags: readonly string[], signal: NodeJS.Signals, until: () => Promise<unknown>) => {
+  const stopped = async (
+    flags: readonly string[],
+    signal: NodeJS.Signals,
+    until: (output: () => string) => Promise<unknown>,
+  ) => {
     let pid = NaN;
+    let output = '';
     const running = run('node', ['pgraft_cluster.mjs', 'verify', ...flags], {
       cwd: projectDirectory,
       env: { ...process.env, PGRAFT_PREFIX: scripts.live.prefix },
       deadline: 2 * deadline,
       started: (id) => (pid = id),
+      printed: (text) => (output += text),
     });
-    await until().finally(() => process.kill(pid, signal));
+    await until(() => output).finally(() => process.kill(pid, signal));
     return running;
   };
   /** With one job, all tables before it are done by then. */
@@ -92,16 +98,24 @@ describe('npm run verify, after a run was stopped,', () => {
       const open = progressSchema.parse(JSON.parse(text)).position.database?.open ?? {};
       return Object.values(open).map((table) => table?.block ?? 0);
     };
-    const { output } = await stopped(['--max-rate=100kB'], 'SIGKILL', async () =>
-      eventually('a part of the table to be saved', blocks, (seen) => seen.some((block) => block > 0), deadline),
-    );
-    expect(output).toMatch(/\d+% done, about \S+.* left; table \d+ of \d+, structure of public.large/);
+    const timeLeft = /\d+% done, about .+ left; table \d+ of \d+, structure of public.large/;
+    await stopped(['--max-rate=100kB'], 'SIGKILL', async (output) => {
+      await eventually('a part of the table to be saved', blocks, (seen) => seen.some((block) => block > 0), deadline);
+      await eventually(
+        'the time left',
+        async () => Promise.resolve(output()),
+        (text) => timeLeft.test(text),
+        deadline,
+      );
+    });
     await stop(damaged).inject();
     await start(damaged);
     await whole(cluster, deadline);
     rmSync(clusterDirectory(scripts.live.prefix), { recursive: true });
     // reading it again would be a gap
     const { status, runs, findings, gaps } = await whileLocked('early', async () => runVerify(scripts));
+    scripts.live.close();
+    scripts = openCheckout(cluster);
     expect({ status, runs, gaps }).toEqual({ status: 1, runs: 3, gaps: [] });
     expect(findings.map(({ server, relation }) => `${server} ${relation ?? ''}`)).toEqual([
       `${damaged.container} public.early`,
