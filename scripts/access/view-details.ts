@@ -145,6 +145,8 @@ export const pressure = z.object({
   transactionAge: z.number().optional(),
   /** The disk of its data; null if its image does not measure that. */
   volume: z.object({ freeBytes: bytes, sizeBytes: bytes }).nullish(),
+  /** The free bytes that a clone of this server would need, and those that its data takes; null if not measured. */
+  clone: z.object({ neededBytes: bytes, dataBytes: bytes }).nullish(),
   /** In MiB, if the default `shared_buffers` is at most half of what a new cluster would get on this machine. */
   advisedBuffers: z.number().nullish(),
   /** Replication slots other than the cluster's own, and than a standby's copies of the primary's. */

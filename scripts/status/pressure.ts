@@ -52,6 +52,10 @@ const query = `
   ) as "transactionAge", (
     select json_build_object('freeBytes', gauge[1], 'sizeBytes', gauge[2]) from gauges where gauge[2] > 0
   ) as volume, (
+    -- images/server/node/clone-room.sh
+    select json_build_object('neededBytes', room[1], 'dataBytes', room[2])
+      from string_to_array(rtrim(pg_read_file('/dev/shm/pgraft-node.room', true), e'\\n'), ' ') room where room is not null
+  ) as clone, (
     select gauge[5]::int from gauges, pg_settings
      where name = 'shared_buffers' and sourcefile like '%/sized-buffers.conf' and gauge[5] * 1024 * 1024 >= 2 * pg_size_bytes(current_setting(name))
   ) as "advisedBuffers"

@@ -1,4 +1,4 @@
-/** Each server's free space and transaction age on the status page, and buffers that leave a machine unused. Pure. */
+/** Each server's free space and transaction age on the status page, room for a clone, and buffers that leave a machine unused. Pure. */
 import { commandName } from '../../base/commands.mjs';
 import { findNode, type ClusterView } from '../access/view.js';
 import { sizeText } from './format.js';
@@ -31,7 +31,36 @@ export function storageRemarks(view: ClusterView): string[] {
   const old = `the transaction age is ${countText(age)}, and writes stop at two billion; end what holds vacuum back, then vacuum the oldest database of ${find}`;
   const advised = Math.min(...readings.map(({ advisedBuffers }) => advisedBuffers ?? Infinity));
   const small = `shared_buffers is sized for shared machines; if the servers have theirs to themselves, write into postgresSettings: "shared_buffers": "${advised}MB"`;
-  return [...full, ...(age >= limits.transactionAge ? [old] : []), ...(advised === Infinity ? [] : [small])];
+  return [
+    ...full,
+    ...cloneRemarks(view),
+    ...(age >= limits.transactionAge ? [old] : []),
+    ...(advised === Infinity ? [] : [small]),
+  ];
+}
+
+/** One remark for all servers in the same plight, because they usually have the same data and the same disks (R31). */
+function cloneRemarks(view: ClusterView): string[] {
+  // a single server has none to be cloned from
+  if (view.nodes.length < 2) return [];
+  const short = readingsOf(view).flatMap(({ container, volume, clone }) => {
+    if (!volume || !clone || volume.freeBytes >= clone.neededBytes) return [];
+    const missing = clone.neededBytes - volume.freeBytes;
+    return { container, missing, fitsInPlace: missing <= clone.dataBytes };
+  });
+  const remark = (fitsInPlace: boolean, outcome: string) => {
+    const servers = short.filter((server) => server.fitsInPlace === fitsInPlace);
+    if (servers.length === 0) return [];
+    const missing = sizeText(Math.max(...servers.map((server) => server.missing)));
+    return `${servers.map(({ container }) => container).join(', ')}: ${outcome}; ${missing} more free space would let it keep the data until the copy is finished`;
+  };
+  return [
+    remark(
+      true,
+      `a clone would not fit beside the data, so a server that needs one removes its data first. While no other standby streams, it waits for ${commandName('reinit', '<server> --in-place')}, and writes may wait too`,
+    ),
+    remark(false, 'a clone would not fit even in place of the data, so a server that needs one stays down'),
+  ].flat();
 }
 
 function readingsOf(view: ClusterView) {

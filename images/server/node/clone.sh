@@ -38,7 +38,7 @@ copy_data() {
   clones="$(clones_in_a_row)"
   ((clones == 0)) || note "$(copying "$1" "$2")"
   PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options -c wal_sender_timeout=60s" LC_ALL=C pg_basebackup --pgdata "$new_data_dir" --wal-method stream "${slot[@]}" --checkpoint fast \
-    --no-password --label "clone of $PGRAFT_NAME" --dbname "$(member_connection "$1" "$2")" \
+    --no-manifest --no-password --label "clone of $PGRAFT_NAME" --dbname "$(member_connection "$1" "$2")" \
     --progress ${max_copy_rate:+--max-rate "${max_copy_rate}M"} 2>"$copy_output_file" &
   local copier=$!
   keep_reserve "$copier" || status=1
@@ -86,13 +86,13 @@ expect_room() {
   [[ -z "$lack" ]] || fail "$lack; the copy begins as soon as it fits"
 }
 
-# lack_of_room <host> <port> [bytes that will be freed]: prints why a copy does not fit, if it does not. A tenth is added
-# for the WAL that is written meanwhile. If the source does not tell its size, only keep_reserve protects the disk.
+# lack_of_room <host> <port> [bytes that will be freed]: prints why a copy does not fit, if it does not. If the source
+# does not tell its size, only keep_reserve protects the disk.
 lack_of_room() {
   local size least
   size="$(source_size "$1" "$2" 2>/dev/null)" || size=''
   [[ "$size" =~ ^[0-9]+$ ]] || size=0
-  size=$((size + size / 10))
+  size="$(with_wal "$size")"
   least="$(number_in "$copy_size_file")"
   ((size >= least)) || size="$least"
   measure_room
@@ -100,6 +100,11 @@ lack_of_room() {
   ((free_bytes < size + reserve_bytes)) || return 0
   printf 'no room for a copy of the data of %s:%s (it needs %s MB, %s MB must stay free, and %s MB are free): make room on its disk' \
     "$1" "$2" $((size / megabyte)) $((reserve_bytes / megabyte)) $((free_bytes / megabyte))
+}
+
+# with_wal <bytes of data>: adds a tenth for the WAL that is written during their copy.
+with_wal() {
+  printf '%s' $(($1 + $1 / 10))
 }
 
 # source_size <host> <port>: prints bytes. It looks at every file, which may take longer than query_member allows.

@@ -1,14 +1,14 @@
 # shellcheck shell=bash
 #
 # Reinit: a server whose data is lost or damaged copies that of the confirmed primary, under a new incarnation. It does
-# not vote until it is added again (R4). The old data is kept until the copy is finished. Its incarnation is removed
-# first, so that it is never started after an interruption.
+# not vote until it is added again (R4). The old data is kept until the copy is finished, unless it has to make room
+# (R31). Its incarnation is removed first, so that it is never started after an interruption.
 
 # reinit_data: called by the main loop. A bootstrap request takes precedence.
 reinit_data() {
   note "takes the primary's data, once there is one: $loss_reason"
+  show_search
   while ((!stopping)) && [[ "$loss" == clone && ! -s "$last_resort_file" ]]; do
-    set_phase waiting "$loss_reason: waits for a confirmed primary, to copy its data" searching
     run_step reinit_step
     if ((!stopping && child_status == status_foreign)); then
       wait_refused "$(step_failure)"
@@ -20,26 +20,51 @@ reinit_data() {
   done
 }
 
+show_search() {
+  set_phase waiting "$loss_reason: waits for a confirmed primary, to copy its data" searching
+}
+
 # reinit_step: returns without a change if another request arrives while it waits for a primary.
 reinit_step() {
-  local term node
+  local copy_end
   lock_data
   if ! is_copy_finished; then
     await_any_primary || return 0
     expect_own_cluster
-    term="$primary_term" node="$primary_node"
-    remove_directory "$new_data_dir" # of an interrupted attempt
-    expect_room "$primary_host" "$primary_port"
-    set_phase cloning "$(copying "$primary_host" "$primary_port"), primary of term $term ($loss_reason)" copying
-    begin_reinit
-    copy_data "$primary_host" "$primary_port"
-    find_primary || fail "no confirmed primary answers any more; the copy starts over once one does"
-    if [[ "$primary_term" != "$term" || "$primary_node" != "$node" ]]; then
-      fail "the primary changed while its data was copied (now node $primary_node, term $primary_term); the copy starts over"
+    if ! has_begun_reinit || ! has_finished_copy; then
+      copy_for_reinit
+      await_any_primary || return 0 # confirm it again just before the exchange (R7)
     fi
-    durable_write "$new_data_dir/pgraft.incarnation" "$(read_line "$next_incarnation_file")"$'\n'
+    expect_usable_copy
+    durable_write "$copy_dir/pgraft.incarnation" "$(read_line "$next_incarnation_file")"$'\n'
+    take_copy
   fi
   finish_reinit
+}
+
+# copy_for_reinit: a copy from before the reinit may have the very damage that it is to repair.
+copy_for_reinit() {
+  local lack confirmed="$primary_flush"
+  remove_directory "$new_data_dir" # of an interrupted attempt
+  discard_directory "$copy_dir"
+  lack="$(lack_of_room "$primary_host" "$primary_port")" || exit 1
+  if [[ -n "$lack" ]]; then
+    expect_room_in_place "$primary_host" "$primary_port"
+    find_primary || fail "no confirmed primary answers any more; the copy begins once one does"
+    ! has_data || expect_dispensable "$confirmed"
+  fi
+  set_phase cloning "$(copying "$primary_host" "$primary_port"), primary of term $primary_term ($loss_reason)" copying
+  begin_reinit
+  if [[ -n "$lack" ]] && has_data; then
+    note "there is no space for a copy beside the old data: removing that first"
+    discard_directory "$data_dir"
+  fi
+  copy_data "$primary_host" "$primary_port"
+  keep_copy "$primary_term"
+}
+
+has_begun_reinit() {
+  [[ -s "$next_incarnation_file" && ! -e "$incarnation_file" ]] && ! reinit_requested
 }
 
 # is_copy_finished: the incarnation is the last file written to the copy.
@@ -52,6 +77,7 @@ await_any_primary() {
   rejoin=([host]=- [port]=0 [term]=0)
   until find_primary; do
     [[ ! -s "$request_file" && ! -f "$token_file" && ! -s "$last_resort_file" ]] || return 1
+    show_search
     pause_for 200
   done
 }
@@ -84,23 +110,57 @@ finish_reinit() {
   fi
   durable_rename "$new_data_dir" "$data_dir"
   finish_adoption
-  remove_directory "$old_data_dir"
+  discard_in_background "$old_data_dir"
   note "the data is a new copy, and waits to be added to the cluster"
 }
 
-# command_reinit: asks the main loop for a reinit, unless that would do more harm than the damaged data.
+# command_reinit [in-place]: asks the main loop for a reinit, unless that would do more harm than the damaged data.
 command_reinit() {
-  local foreign lack
+  local word="${1:-}" foreign
+  [[ -z "$word" || "$word" == in-place ]] || fail "'$word' is not the word in-place; give that, or nothing"
   has_intact_secrets || fail "this node has no secrets, or damaged ones; run npm start, which sends them again"
   ! is_superseded || fail "$superseded_advice"
   has_data || fail "there is no data in $data_dir: it is copied by itself, once a primary answers"
   foreign="$(foreign_data)"
   [[ -z "$foreign" ]] || fail "the data in $data_dir is of another cluster (system identifier $foreign); put the own data back, or move it away"
   expect_no_primary_here
+  expect_primary
+  if [[ -n "$word" ]] && awaits_new_data; then
+    allow_in_place
+    return
+  fi
+  expect_room_for_reinit "$word"
   expect_majority_of_others
-  lack="$(lack_of_room "$primary_host" "$primary_port")" || exit 1
-  [[ -z "$lack" ]] || fail "$lack; nothing was changed"
+  [[ -z "$word" ]] || : >"$in_place_file"
   ask_loop "$reinit_file" 'asked for'
+}
+
+# awaits_new_data: the main loop is about to replace the data, without being asked.
+awaits_new_data() {
+  find_loss
+  [[ "$loss" == clone ]] || rejoin_pending
+}
+
+# allow_in_place: for the clone that waits already. A rejoin keeps its Raft membership, so it needs no majority of others.
+allow_in_place() {
+  local lack
+  lack="$(lack_of_room "$primary_host" "$primary_port" "$(size_of "$data_dir")")" || exit 1
+  [[ -z "$lack" ]] || fail "$lack; the old data counts as free, and nothing was changed"
+  : >"$in_place_file"
+  if ! awaits_new_data; then # the start that would have removed the file may be over
+    rm -f "$in_place_file"
+    fail "this server no longer waits for a copy; nothing was changed: see npm run status"
+  fi
+}
+
+# expect_room_for_reinit <in-place, or nothing>
+expect_room_for_reinit() {
+  local lack
+  lack="$(lack_of_room "$primary_host" "$primary_port")" || exit 1
+  [[ -n "$lack" ]] || return 0
+  lack="$(lack_of_room "$primary_host" "$primary_port" "$(size_of "$data_dir")")" || exit 1
+  [[ -z "$lack" ]] || fail "$lack; the old data counts as free, and nothing was changed"
+  [[ -n "$1" ]] || has_other_copy "$primary_flush" || fail "$(only_copy_advice); nothing was changed"
 }
 
 expect_no_primary_here() {
@@ -113,12 +173,16 @@ readonly voters_without_this="
   SELECT count(*) FILTER (WHERE node_id <> ${PGRAFT_NODE_ID:-0} AND state IN ('leader', 'follower')), count(*)
   FROM pgraft_get_nodes() WHERE voter"
 
+# expect_primary: sets what find_primary sets.
+expect_primary() {
+  local -A rejoin=([host]=- [port]=0 [term]=0)
+  find_primary || fail "no confirmed primary answers, so there is nothing to copy; nothing was changed: look at the other servers"
+}
+
 # expect_majority_of_others: asks the confirmed primary whether the other voters form a majority. Only they can add this
 # server again.
 expect_majority_of_others() {
-  local -A rejoin=([host]=- [port]=0 [term]=0)
   local answer others voters
-  find_primary || fail "no confirmed primary answers, so there is nothing to copy; nothing was changed: look at the other servers"
   answer="$(query_member "$primary_host" "$primary_port" "$voters_without_this" 2>/dev/null)" || answer=''
   [[ "$answer" =~ ^([0-9]+)\ ([0-9]+)$ ]] ||
     fail "$primary_host:$primary_port does not say who votes; nothing was changed: try again"

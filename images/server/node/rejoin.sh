@@ -14,8 +14,8 @@ readonly status_foreign=3
 
 # rejoin_cluster: called by the main loop.
 rejoin_cluster() {
+  set_phase rejoining "begins to $(rejoin_intent)"
   while ((!stopping)) && rejoin_pending && [[ ! -s "$last_resort_file" ]] && ! is_superseded; do
-    set_phase rejoining "begins to $(rejoin_intent)"
     start_voter
     run_step rejoin_step
     if ((!stopping && child_status == status_foreign)); then
@@ -138,8 +138,12 @@ finish_rejoin() {
   start_in_recovery
   discard_overrides
   set_rejoin state 'done'
-  remove_directory "$old_data_dir"
-  note "the data is whole again, taken from ${rejoin[host]}:${rejoin[port]}, primary of term ${rejoin[term]}"
+  discard_in_background "$old_data_dir"
+  if ((rejoin[term] == 0)); then
+    note "the data is whole again, taken from an earlier primary"
+  else
+    note "the data is whole again, taken from ${rejoin[host]}:${rejoin[port]}, primary of term ${rejoin[term]}"
+  fi
 }
 
 # give_up_data: from here on the data is not intact. Without its incarnation, it is not started even if pgraft/rejoin is
@@ -152,39 +156,52 @@ give_up_data() {
 # rejoin_by_clone: the old data stays until the copy is finished, unless it has to make room. Two renames then exchange
 # them; `main.old` exists from the first rename until the new data is in place.
 rejoin_by_clone() {
+  local copy_end
   remove_directory "$new_data_dir"
-  if has_to_make_room; then
+  if ! has_finished_copy; then
+    make_room_for_rejoin
+    [[ -n "$aimed" ]] || return 0
+    set_phase rejoining "$(copying "${rejoin[host]}" "${rejoin[port]}"), primary of term ${rejoin[term]}" copying
+    copy_data "${rejoin[host]}" "${rejoin[port]}" "pgraft_node_$PGRAFT_NODE_ID"
+    keep_copy "${rejoin[term]}"
+    aim_at_primary # confirm it again just before the exchange (R7)
+    [[ -n "$aimed" ]] || return 0
+  fi
+  expect_usable_copy
+  make_private_directory "$data_dir" # exchange_data renames it
+  take_copy
+  if [[ -z "$copy_end" ]]; then
+    set_rejoin how clone state working
+  else
+    # The role worker takes `until` for the end of the copy's pages. Without a term it sets the goal itself (R3).
+    set_rejoin how clone state working term 0 until "$copy_end"
+  fi
+  exchange_data
+}
+
+# make_room_for_rejoin: removes the old data if the copy does not fit beside it (R31), or fails the step. Sets `aimed`
+# like aim_at_primary.
+make_room_for_rejoin() {
+  local lack confirmed
+  await_discarded
+  lack="$(lack_of_room "${rejoin[host]}" "${rejoin[port]}")" || exit 1
+  [[ -n "$lack" || ("${rejoin[state]}" == working && "$(copy_problem)" == *'No space left on device'*) ]] || return 0
+  if has_data; then
+    [[ "${rejoin[state]}" == working ]] || expect_room_in_place "${rejoin[host]}" "${rejoin[port]}"
     aim_at_primary # confirm it again just before the data is touched (R7)
     [[ -n "$aimed" ]] || return 0
+    if [[ "${rejoin[state]}" == requested && "${rejoin[data]}" == whole ]]; then
+      confirmed="${rejoin[end]}"
+      # diverged WAL may reach further than the primary's
+      (($(lsn_number "$confirmed") <= $(lsn_number "$primary_flush"))) || confirmed="$primary_flush"
+      expect_dispensable "$confirmed"
+    fi
     note "there is no space for a copy beside the old data, which cannot follow the primary: removing that first"
     give_up_data
     set_rejoin how clone
     remove_directory "$data_dir"
   fi
-  local term="${rejoin[term]}" node="${rejoin[node]}"
-  make_private_directory "$data_dir" # exchange_data renames it
   expect_room "${rejoin[host]}" "${rejoin[port]}"
-  set_phase rejoining "$(copying "${rejoin[host]}" "${rejoin[port]}"), primary of term $term" copying
-  copy_data "${rejoin[host]}" "${rejoin[port]}" "pgraft_node_$PGRAFT_NODE_ID"
-  aim_at_primary # confirm it again just before the exchange (R7)
-  [[ -n "$aimed" ]] || return 0
-  if [[ "${rejoin[term]}" != "$term" || "${rejoin[node]}" != "$node" ]]; then
-    fail "the primary changed while its data was copied (now node ${rejoin[node]}, term ${rejoin[term]}); the copy starts over"
-  fi
-  set_rejoin how clone state working
-  exchange_data
-}
-
-# has_to_make_room: a copy does not fit beside data that may go. Unusable data may. So may diverged data, which a rewind
-# would overwrite under the same permission (R23), but only if the copy then fits.
-has_to_make_room() {
-  local source=("${rejoin[host]}" "${rejoin[port]}") own lack
-  has_data && [[ "${rejoin[state]}" == working || "${rejoin[how]}" == rewind ]] || return 1
-  [[ "$(copy_problem)" == *'No space left on device'* || -n "$(lack_of_room "${source[@]}")" ]] || return 1
-  [[ "${rejoin[state]}" != working ]] || return 0
-  own="$(size_of "$data_dir")"
-  lack="$(lack_of_room "${source[@]}" "$own")" || exit 1
-  [[ -z "$lack" ]] || fail "$lack; the copy begins as soon as it fits in place of the old data, which counts as free"
 }
 
 # exchange_data: resumes after a crash.

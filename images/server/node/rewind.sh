@@ -15,7 +15,7 @@ rewind_data() {
   [[ -n "$aimed" ]] || return 0
   if ! is_ancestor || ! has_own_checkpoint; then
     note "pg_rewind cannot be trusted with this data, see the line above: clones instead"
-    rejoin_by_clone # `how` stays while the data is intact: it tells that the data may make room
+    rejoin_by_clone # `how` stays while the data is intact: such a clone does not count as one in a row (R30)
     return
   fi
   if [[ -n "$lack" ]]; then

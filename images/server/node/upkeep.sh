@@ -7,8 +7,10 @@ run_upkeep() {
   open_idle_pipe
   while true; do
     write_gauges || true
+    measure_clone_room || true
     tick 10
     update_wal_limits || true
     end_dead_clients || true
+    remove_needless_copies || true
   done
 }

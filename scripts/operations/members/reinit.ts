@@ -16,17 +16,28 @@ const deadlines = { command: 60_000, begun: 300_000, copied: 24 * 3_600_000 };
 /** It exists from the request until the old data can no longer start (images/server/node/reinit.sh). */
 const requestFile = '/var/lib/postgresql/cluster/copy_anew';
 
+interface ReinitOptions {
+  /** The old data may make room even if no other standby has all commits. @default false */
+  readonly inPlace?: boolean;
+}
+
 /** @param given name, container or id of the server @throws UserError when it refuses, or does not come back */
-export async function reinit(live: Live, given: string, report: Report): Promise<NodeView> {
+export async function reinit(
+  live: Live,
+  given: string,
+  report: Report,
+  { inPlace = false }: ReinitOptions = {},
+): Promise<NodeView> {
   const { docker, clock } = live;
   const node = pickNode((await readExistingCluster(live)).nodes, given);
   const { id, container } = node;
   if (node.docker.status !== 'running')
     throw new UserError(`${container} does not run, so it cannot copy anything; ${commandName('start')} starts it`);
   const fix = `the server goes on by itself; see ${commandName('status')} and ${commandName('logs')}`;
-  await report.step(`${container} gives up its data`, async (progress) => {
+  const risk = inPlace ? '; without another standby, the primary may hold the only copy until the clone ends' : '';
+  await report.step(`${container} gives up its data${risk}`, async (progress) => {
     if (node.postgres.accepting && node.postgres.inRecovery) await spareStandby(live, node);
-    await request(container, live);
+    await request(container, live, inPlace);
     const begun = async () => {
       const command = ['sh', '-c', `test -e ${requestFile} || echo begun`];
       const { stdout, problem } = await docker.exec(container, command, { deadline: deadlines.command });
@@ -53,10 +64,14 @@ export async function reinit(live: Live, given: string, report: Report): Promise
   return node;
 }
 
-async function request(container: string, { docker }: Live): Promise<void> {
+async function request(container: string, { docker }: Live, inPlace: boolean): Promise<void> {
   // the one name that the images of all versions know
-  const outcome = await docker.exec(container, ['pgraft-node', 'copy-anew'], { deadline: deadlines.command });
+  const command = ['pgraft-node', 'copy-anew', ...(inPlace ? ['in-place'] : [])];
+  const outcome = await docker.exec(container, command, { deadline: deadlines.command });
   if (outcome.ok) return;
+  if (outcome.problem.includes('arguments given instead of 0')) {
+    throw new UserError(`${container} runs an image without --in-place; nothing was changed: make room on its disk`);
+  }
   const cause = serverMessage(outcome.problem.replace(/^.*pgraft-node: /, ''));
   const doubt = isUnanswered(outcome) ? `; ${commandName('status')} tells whether the copy has begun` : '';
   throw new UserError(`${container}: ${cause}${doubt}`);

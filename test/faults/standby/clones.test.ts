@@ -14,11 +14,6 @@ const three = ownCluster('clones', { disk: 2_048 });
 describe('a clone', () => {
   it('waits for room and says so, also if the data is larger than it seems', async () => {
     const { cluster, primary, one } = three();
-    await during(fillDisk(cluster, one, 140 * megabyte), async () => {
-      const refusal = /no room for a copy .* 128 MB must stay free, .* nothing was changed/;
-      await expect(one.exec('pgraft-node', 'reinit')).rejects.toThrow(refusal);
-    });
-
     // pg_basebackup copies it, and no estimate counts it
     await primary.onVolume('fallocate --length 400M 17/main/ballast; chown postgres 17/main/ballast');
     await during(fillDisk(cluster, one, 400 * megabyte), async () => {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { volume } from './node-shell.js';
-import { data, ownCheckpointFile, ownSystem, rejoinFile, RejoiningNode } from './rejoining-node.js';
+import { data, incarnation, ownCheckpointFile, ownSystem, rejoinFile, RejoiningNode } from './rejoining-node.js';
 import { succeeds } from './succeeds.js';
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -24,7 +24,12 @@ function before(program: string, statements: string): void {
 
 describe('a clone of 1000 MB on a disk of 100 GB', () => {
   beforeEach(() => {
-    before('psql', `[[ "$*" != *pg_tablespace_size* ]] || exec echo ${1000 * megabyte}`);
+    before(
+      'psql',
+      `[[ "$*" != *pg_tablespace_size* ]] || exec echo ${1000 * megabyte}
+       [[ "$*" != *restart_lsn* ]] || { echo "$*" >"$PGRAFT_ROOT/asked"; exec cat "$PGRAFT_ROOT/other.copy"; }`,
+    );
+    node.write('other.copy', 'f\n');
     node.program(
       'stat',
       `[[ "$1" == --file-system ]] || exec /usr/bin/stat "$@"
@@ -55,6 +60,7 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
   ])('%s waits for room, and says how much', (_, given) => {
     given();
     const hadData = node.has(`${data}/pgraft.incarnation`);
+    node.program('du', 'echo 0');
     node.write('free', '1611');
     expect(node.run({ until: 'no room' }).stdout).toContain(
       'host2:5432 (it needs 1100 MB, 512 MB must stay free, and 1611 MB are free): make room on its disk',
@@ -66,16 +72,17 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
     expect(node.started()).toBe('new');
   });
 
-  describe('R31: in place of a rewind, of data that takes 900 MB', () => {
+  describe('R31: of data that takes 900 MB', () => {
     const hasOldData = () => node.has(`${data}/pgraft.incarnation`) && node.read(`${data}/rows`) === 'old\n';
 
     beforeEach(() => {
       node.request('rewind');
       node.remove(ownCheckpointFile);
       node.program('du', `echo ${900 * megabyte}`);
+      node.write('other.copy', 't\n');
       node.program(
         'rm',
-        `[[ "$*" != "-rf $PGRAFT_ROOT/${data}" ]] || echo 1612 >"$PGRAFT_ROOT/free"; exec /usr/bin/rm "$@"`,
+        `[[ "$*" != "-rf $PGRAFT_ROOT/${data}"@(|.gone) ]] || echo 1612 >"$PGRAFT_ROOT/free"; exec /usr/bin/rm "$@"`,
       );
     });
 
@@ -95,6 +102,60 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
       succeeds(node.run());
       expect(node.started()).toBe('new');
       expect(node.rejoin()).toMatchObject({ how: 'clone', state: 'done', end: '0/4000100' });
+    });
+
+    const reinit = (...words: string[]) =>
+      node.call('main reinit "$@"', words, { PGRAFT_NODE_ID: '1', PGRAFT_NAME: 'primary' });
+
+    it.each<[string, () => void, string, boolean]>([
+      [
+        'is behind',
+        () => {
+          node.request('clone');
+        },
+        '0/4000100',
+        true,
+      ],
+      [
+        'reaches further than the primary',
+        () => {
+          node.request('rewind', { end: '0/9000000' });
+        },
+        '0/6000000',
+        true,
+      ],
+      [
+        'has no known position',
+        () => {
+          node.write(rejoinFile, 'damaged\n');
+        },
+        '0/6000000',
+        false,
+      ],
+    ])('that %s waits for the command if no other standby has it all', (_, given, confirmed, staysMember) => {
+      given();
+      node.write('free', '712');
+      node.write('other.copy', 'f\n');
+      expect(node.run({ until: 'no room' }).stdout).toContain('npm run reinit -- primary --in-place');
+      expect(node.read('asked')).toContain(`restart_lsn >= '${confirmed}'`);
+      expect(hasOldData()).toBe(true);
+      succeeds(reinit('in-place'));
+      succeeds(node.run());
+      expect(node.started()).toBe('new');
+      expect(node.read(`${data}/pgraft.incarnation`) === `${incarnation}\n`).toBe(staysMember);
+      expect(node.has('var/run/postgresql/pgraft-node.in-place')).toBe(false);
+    });
+
+    it.each([
+      ['another word', ['now'], '712', /'now' is not the word in-place/],
+      ['no word', [], '712', /no other standby .* --in-place .* nothing was changed/],
+      ['too little room all the same', ['in-place'], '711', /old data counts as free, and nothing was changed/],
+    ])('is not given up by a reinit with %s', (_, words, free, why) => {
+      node.write('free', free);
+      node.write('other.copy', 'f\n');
+      expect(reinit(...words)).toMatchObject({ status: 1, stderr: expect.stringMatching(why) as unknown });
+      for (const path of ['var/run/postgresql/pgraft-node.in-place', `${volume}/cluster/copy_anew`])
+        expect(node.has(path)).toBe(false);
     });
 
     it('R3: keeps the position of the removed data, and waits for a primary', () => {

@@ -393,7 +393,7 @@ describe('R7: the primary', () => {
     expectDone();
   });
 
-  it('is asked for again before the data is exchanged: the copy of a deposed one is thrown away', () => {
+  it('is asked for again before the data is exchanged: a copy that the next one cannot vouch for is thrown away', () => {
     node.request('clone');
     node.primary('host2');
     node.write('after.copy', `8 3 ${ownSystem} 0/7000000\n`);

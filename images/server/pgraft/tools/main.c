@@ -58,6 +58,16 @@ expect_ancestor(char **arguments)
 	pgraft_expect_ancestor(&data, arguments[1]);
 }
 
+static void
+expect_prefix(char **arguments)
+{
+	uint64_t end;
+
+	read_data(arguments[0]);
+	end = pgraft_expect_prefix(&data, arguments[1]);
+	printf(PGRAFT_LSN_FORMAT "\n", PGRAFT_LSN_ARGS(end));
+}
+
 static uint64_t
 lsn_of(const char *text)
 {
@@ -305,6 +315,8 @@ static const Command commands[] = {
 	 "first-timeline <data directory>: of a backup, for another cluster; pg_resetwal has to follow"},
 	{"expect-ancestor", 2, false, expect_ancestor,
 	 "expect-ancestor <data directory> <primary's pgraft.chain>: fails if the data has an abandoned promotion"},
+	{"expect-prefix", 2, false, expect_prefix,
+	 "expect-prefix <copy> <primary's pgraft.chain>: prints the end of its WAL; fails if that is past a fork"},
 	{"expect-wal", 3, false, expect_wal,
 	 "expect-wal <data directory> <start of replay> <fork>: fails if rewound data lacks a segment between them"},
 	{"term", 2, false, term, "term <data directory> <Raft directory>: prints the highest term that is known here"},

@@ -12,6 +12,7 @@
 
 #include "core/history_file.h"
 #include "core/position.h"
+#include "core/text_parts.h"
 #include "net/files.h"
 #include "tools/log.h"
 #include "tools/timeline_files.h"
@@ -51,6 +52,26 @@ pgraft_expect_ancestor(const PgraftData *data, const char *primary_file)
 		pgraft_fail("timeline %" PRIu32 " of this data, from the promotion of term %" PRIu64
 					", is not in the primary's history",
 					data->entries[common].timeline, data->entries[common].term);
+}
+
+/*
+ * A primary's backup has no page or hint bit newer than its WAL.  The source may have become a standby before the copy
+ * began, and then its promotion history need not be that of the pages.
+ */
+uint64_t
+pgraft_expect_prefix(const PgraftData *copy, const char *primary_file)
+{
+	static PgraftPromotion primary[PGRAFT_MAX_PROMOTIONS];
+	const int n_primary = read_primary(primary_file, primary);
+	const uint64_t end = pgraft_timeline_end(&copy->wal, copy->timeline);
+
+	if (copy->was_standby || copy->timeline != pgraft_data_newest_timeline(copy) || end == 0)
+		pgraft_fail("the copy has no WAL of a primary of timeline %" PRIu32, pgraft_data_newest_timeline(copy));
+	if (pgraft_history_fit(copy->entries, copy->n_entries, end, primary, n_primary) != PGRAFT_FIT_FOLLOW)
+		pgraft_fail("the copy ends at " PGRAFT_LSN_FORMAT " of timeline %" PRIu32
+					", which is not in the primary's history",
+					PGRAFT_LSN_ARGS(end), copy->timeline);
+	return end;
 }
 
 static uint32_t
