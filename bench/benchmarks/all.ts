@@ -2,6 +2,7 @@
 import type { Benchmark } from '../kit.js';
 import { backups } from './backups.js';
 import { changing } from './changes.js';
+import { clone } from './clone.js';
 import { deploy, destroy, imageSize, noOp, plan, start } from './commands.js';
 import { disaster } from './disaster.js';
 import { everyday } from './everyday.js';
@@ -48,6 +49,7 @@ export const benchmarks: readonly Benchmark[] = [
   throughput,
   loads,
   backups,
+  clone,
   disaster,
   pooler,
   session,
