@@ -23,7 +23,7 @@ Example: ${commandName('reinit', 'replica1')}`,
 
 export async function run(): Promise<number> {
   const [given = ''] = command.args;
-  const { inPlace = false } = command.opts();
+  const { inPlace = false } = command.opts<{ inPlace?: boolean }>();
   const { container } = await changeCluster(
     commandName('reinit', inPlace ? `${given} --in-place` : given),
     async (live, { report }) => reinit(live, given, report, { inPlace }),
