@@ -94,7 +94,9 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'docker-away': { long: ['faults/interruption/docker'] },
   'killed-deploys': { long: ['faults/kills'] },
   damage: { long: inside('faults', 'damage standby') },
-  wal: { long: inside('faults', 'archive-faults archive-promotions cut-record damaged-wal stalls way-back') },
+  wal: {
+    long: inside('faults', 'archive-backlog archive-faults archive-promotions cut-record damaged-wal stalls way-back'),
+  },
   disk: { long: ['faults/disk'] },
   hangs: { long: ['faults/hung-processes'] },
   hosts: { long: inside('hosts', 'encryption move operate restore-database returned rig roles upgrade') },

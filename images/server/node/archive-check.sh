@@ -87,7 +87,7 @@ list_stored_wal() {
     if [[ "$entry" == *.history ]]; then
       printf '%s\n' "$entry"
     elif [[ "$entry" =~ ^[0-9A-F]{16}$ && ! "$entry" < "${1:0:16}" ]]; then
-      nice -n 19 pgbackrest repo-ls "$path/$entry" </dev/null | sed -nE 's/^([0-9A-F]{24})-[0-9a-f]{40}(\.[a-z0-9]+)?$/\1/p' || return
+      stored_segments "$path/$entry" || return
     fi
   done
 }
@@ -207,6 +207,7 @@ readonly wal_faults_query="
   ), unusable AS (
     SELECT name, 'missing' AS state FROM (SELECT name FROM needed EXCEPT SELECT string_to_table(pg_read_file(:'work' || '/stored'), chr(10)) COLLATE \"C\") missing
     UNION ALL SELECT name, 'damaged' FROM needed WHERE name IN (SELECT string_to_table(pg_read_file(:'work' || '/damaged'), chr(10)) COLLATE \"C\")
+    UNION ALL SELECT name, 'damaged' FROM needed WHERE name IN (SELECT segment FROM pgraft_damaged_wal WHERE archive = :'archive')
   ), faults AS (
     SELECT label, name, state, format('WAL file %s is %s', name, state) AS problem
       FROM made JOIN unusable ON name BETWEEN first_segment AND serves_until

@@ -7,6 +7,7 @@
 #   pgraft_archive_faults  what keeps a backup from being restored. `reaches` is the last commit that a restore of it
 #                          gets to, or null if there is none. A fault is superseded once a sound backup follows.
 #   pgraft_archives        a row for each archive that had backups, or went missing
+#   pgraft_damaged_wal     the segments that were damaged before they were archived (archive-damage.sh)
 
 readonly create_records='
   CREATE TABLE IF NOT EXISTS pgraft_archive_gaps (since timestamptz NOT NULL, until timestamptz NOT NULL);
@@ -14,7 +15,8 @@ readonly create_records='
     archive text, backup text, kind text, problem text NOT NULL, reaches timestamptz,
     found timestamptz NOT NULL DEFAULT now(), superseded boolean NOT NULL DEFAULT false, PRIMARY KEY (archive, backup, kind));
   CREATE TABLE IF NOT EXISTS pgraft_archives (
-    name text PRIMARY KEY, newest_backup text, newest_start timestamptz, missing_since timestamptz, verified timestamptz)'
+    name text PRIMARY KEY, newest_backup text, newest_start timestamptz, missing_since timestamptz, verified timestamptz);
+  CREATE TABLE IF NOT EXISTS pgraft_damaged_wal (archive text, segment text, PRIMARY KEY (archive, segment))'
 
 # A backup whose last WAL was abandoned has sound files, and pgBackRest compares their checksums after a failover.
 readonly spoils_later_backups="reaches IS NULL AND kind <> 'abandoned-wal'"

@@ -190,8 +190,7 @@ take_backup() {
   open_archive
   ! needs_full_backup || kind=full
   checkpoint_after_promotion
-  output="$(PGOPTIONS="$superuser_options" nice -n 19 pgbackrest --stanza=pgraft --type="$kind" "$start" backup 2>&1 </dev/null)" ||
-    fail "the backup failed: $(backup_problem $? "$output")"
+  output="$(run_backup --type="$kind" "$start")" || fail "the backup failed: $(backup_problem $? "$output")"
   rm -f "$backup_failure_file"
   refresh_archive
 }

@@ -62,8 +62,3 @@ drop_rejoin_request() {
     durable_remove "$rejoin_file"
   fi
 }
-
-# lsn_number <X/X>: prints the LSN as an integer.
-lsn_number() {
-  printf '%s' $(((16#${1%/*} << 32) + 16#${1#*/}))
-}

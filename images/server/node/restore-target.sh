@@ -73,6 +73,7 @@ replay_backup() {
     return
   fi
   begin_replay
+  newest_segment="$last"
   [[ "$to" == 'backup '* ]] || survey_wal "$first" "$known_wal"
   if start_restored; then
     return

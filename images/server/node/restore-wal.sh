@@ -7,6 +7,7 @@
 # The restore and its restore_command share the files of $replay_dir:
 #   ends      `<timeline> <position>`: where each earlier timeline was left
 #   size      bytes of a segment
+#   wanted    the file that PostgreSQL asked for last
 #   fetched   the segments that PostgreSQL got
 #   refused   `<segment> <why>` for those that it did not get
 
@@ -15,54 +16,69 @@ archive_entries='' # its history files and directories
 target_timeline=''
 lost_history=''    # why a later timeline cannot be followed
 newest_segment=''  # that the archive is known to have had, abandoned WAL aside
+read_pauses='1 2 4 8' # seconds between the attempts of read_archive
 
-# command_fetch_wal <name> <path>: the restore_command. It never stops the recovery: PostgreSQL reads ahead, and may not
-# need the file.
+# command_fetch_wal <name> <path>: the restore_command, for a file that is not fetched yet (restore-ahead.sh). It never
+# stops the recovery: PostgreSQL reads ahead, and may not need the file.
 command_fetch_wal() {
-  local output start end bytes status=0
+  local output problem='' early="$new_data_dir/$ahead_name/$1"
   if [[ "$1" == *.history ]]; then
     cp "$replay_dir/$1" "$2" 2>/dev/null
     return
   fi
-  bytes="$(read_line "$replay_dir/size")"
-  start=$(((16#${1:8:8} << 32) + 16#${1:16:8} * bytes))
-  end="$(timeline_end "${1:0:8}")"
-  # A segment that arrived on a later request would count as replayed.
-  if ((${end:-start + 1} <= start)) || grep -q "^$1 " "$replay_dir/refused"; then
+  lock_segment "$1"
+  if [[ -e "$early" ]]; then
+    mv "$early" "$2"
+  elif ! get_segment "$1" "$2"; then
+    # PostgreSQL asks for some segments twice, and still has them then.
+    [[ -z "$problem" ]] || grep -qx "$1" "$replay_dir/fetched" || printf '%s %s\n' "$1" "$problem" >>"$replay_dir/refused"
     return 1
-  fi
-  read_archive --pg1-path="$new_data_dir" archive-get "$1" "$2" || status=$?
-  if ((status == 1)); then
-    refuse_segment "$1" 'is missing'
-  elif ((status != 0)); then
-    refuse_segment "$1" "$(read_problem "$output")"
-  elif (($(od -An -j8 -N8 -tu8 "$2") != start)); then
-    refuse_segment "$1" 'has the content of another segment'
-  fi
-  # As a promotion does it. This copy is asked for only if the archive lacks that of the next timeline.
-  if ((${end:-start + bytes} < start + bytes)); then
-    truncate --size $((end - start)) "$2"
-    truncate --size "$bytes" "$2"
   fi
   printf '%s\n' "$1" >>"$replay_dir/fetched"
 }
 
-# refuse_segment <name> <why>: PostgreSQL asks for some segments twice, and still has them then.
-refuse_segment() {
-  grep -qx "$1" "$replay_dir/fetched" || printf '%s %s\n' "$1" "$2" >>"$replay_dir/refused"
-  exit 1
+# get_segment <name> <path>: false if PostgreSQL must not get it. Sets the caller's `problem` if that is the archive's fault.
+get_segment() {
+  local bytes start end line status=0
+  read -r bytes <"$replay_dir/size"
+  start=$(((16#${1:8:8} << 32) + 16#${1:16:8} * bytes))
+  find_timeline_end "${1:0:8}"
+  ((${end:-start + 1} > start)) || return 1
+  # A segment that arrived on a later request would count as replayed.
+  while read -r line; do
+    [[ "$line" != "$1 "* ]] || return 1
+  done <"$replay_dir/refused"
+  read_archive --pg1-path="$new_data_dir" archive-get "$1" "$2" || status=$?
+  if ((status == 1)); then
+    problem='is missing'
+  elif ((status != 0)); then
+    problem="$(read_problem "$output")"
+  elif ! line="$(od -An -j8 -N8 -tu8 "$2")" || ((line != start)); then
+    problem='has the content of another segment'
+  elif ((${end:-start + bytes} < start + bytes)); then
+    # As a promotion does it. This copy is asked for only if the archive lacks that of the next timeline.
+    truncate --size $((end - start)) "$2" && truncate --size "$bytes" "$2"
+    return
+  else
+    return 0
+  fi
+  return 1
 }
 
-# timeline_end <timeline>: prints nothing for a timeline that was not left.
-timeline_end() {
-  sed -n "s/^$1 //p" "$replay_dir/ends"
+# find_timeline_end <timeline>: sets the caller's `end`, which is empty for a timeline that was not left.
+find_timeline_end() {
+  local timeline
+  while read -r timeline end; do
+    [[ "$timeline" != "$1" ]] || return 0
+  done <"$replay_dir/ends"
+  end=''
 }
 
 # read_archive <arguments of pgBackRest>: sets the caller's `output`. Tries for 15 s, as pgBackRest does for the files of
 # a backup. Status 1 is no error: the archive lacks the segment.
 read_archive() {
   local pause status
-  for pause in 1 2 4 8 ''; do
+  for pause in $read_pauses ''; do
     status=0
     output="$(store_command --config-include-path="$restore_dir/store" "$@" 2>&1)" || status=$?
     if ((status <= 1)) || [[ -z "$pause" ]] || is_damage "$output"; then
@@ -142,15 +158,15 @@ fetch_history() {
 is_in_history() {
   local end
   [[ "$1" < "$target_timeline" ]] || return 0
-  end="$(timeline_end "$1")"
+  find_timeline_end "$1"
   (($2 < ${end:-0}))
 }
 
 # begin_replay: after a backup is fetched.
 begin_replay() {
-  [[ "$(pg_controldata "$new_data_dir")" =~ 'Bytes per WAL segment:'\ *([0-9]+) ]] ||
-    fail "the backup's pg_control cannot be read; see the lines before"
-  printf '%s\n' "${BASH_REMATCH[1]}" >"$replay_dir/size"
+  local bytes
+  bytes="$(segment_size_of "$new_data_dir")" || fail "the backup's pg_control cannot be read; see the lines before"
+  printf '%s\n' "$bytes" >"$replay_dir/size"
   : >"$replay_dir/fetched"
   : >"$replay_dir/refused"
   : >"$restore_dir/log"

@@ -83,7 +83,7 @@ fetch_backup() {
   [[ "$1" == 'backup '* ]] || target+=(--target-timeline=current)
   remove_directory "$new_data_dir"
   # At log level detail, pgBackRest prints its progress after each file.
-  at_copy_rate pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --pg1-path="$new_data_dir" --process-max=2 --log-level-console=detail "${target[@]}" "${@:2}" restore \
+  at_copy_rate pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --pg1-path="$new_data_dir" --process-max="$(clamp "$(nproc)" 2 8)" --log-level-console=detail "${target[@]}" "${@:2}" restore \
     2>&1 </dev/null | tee "$restore_dir/output" | print_progress
 }
 
@@ -113,14 +113,18 @@ start_restored() {
   local segment shown='' options=(-c hba_file="$restore_dir/pg_hba.conf" -c unix_socket_directories="$restore_dir" -c listen_addresses= -c port="$postgres_port" -c hot_standby=off
     -c archive_mode=off -c fsync=off -c autovacuum=off -c jit=off -c max_worker_processes=0 -c max_logical_replication_workers=0 -c synchronous_standby_names= -c ssl=off
     -c shared_preload_libraries="${PGRAFT_PRELOAD_LIBRARIES:-}" -c logging_collector=off -c log_destination=stderr -c log_min_messages=log
-    -c timezone=UTC -c lc_messages=C -c restore_command='pgraft-node fetch-wal %f %p')
+    -c timezone=UTC -c lc_messages=C -c restore_command="$(replay_command)")
   [[ ! -e "$replay_dir/$target_timeline.history" ]] || options+=(-c recovery_target_timeline=$((16#$target_timeline)))
   [[ "$to" != 'time '* ]] || options+=(-c wal_keep_size="$kept_for_drop")
   printf 'local all postgres peer\n' >"$restore_dir/pg_hba.conf"
+  start_fetching_ahead
   postgres -D "$new_data_dir" "${options[@]}" "$@" >>"$restore_dir/log" 2>&1 </dev/null &
   postmaster_pid=$!
   until pg_isready --quiet --host "$restore_dir"; do
-    is_alive "$postmaster_pid" || return 1
+    if ! is_alive "$postmaster_pid"; then
+      stop_fetching_ahead
+      return 1
+    fi
     segment="$(replaying_in "$new_data_dir")"
     if [[ "$segment" != "$shown" ]]; then
       shown="$segment"
@@ -128,6 +132,7 @@ start_restored() {
     fi
     tick 0.2
   done
+  stop_fetching_ahead
 }
 
 restore_error() {
@@ -141,7 +146,7 @@ restored_query() {
 
 # detach_from_origin: the original cluster may still run, and keeps its subscriptions and its archive.
 detach_from_origin() {
-  restored_query "UPDATE pg_subscription SET subenabled = false; DROP TABLE IF EXISTS pgraft_archive_gaps, pgraft_archive_faults, pgraft_archives" ||
+  restored_query "UPDATE pg_subscription SET subenabled = false; DROP TABLE IF EXISTS pgraft_archive_gaps, pgraft_archive_faults, pgraft_archives, pgraft_damaged_wal" ||
     fail "the restored data does not take changes; see the lines before"
 }
 
