@@ -14,6 +14,7 @@ import { loads } from './loads.js';
 import { outage } from './outage.js';
 import { patroni } from './patroni.js';
 import { pooler } from './pooler.js';
+import { restore } from './restore.js';
 import { revisions } from './revisions.js';
 import { roles } from './roles.js';
 import { session } from './session.js';
@@ -51,6 +52,7 @@ export const benchmarks: readonly Benchmark[] = [
   backups,
   clone,
   disaster,
+  restore,
   pooler,
   session,
   verify,

@@ -1,0 +1,123 @@
+/** A restore with a quarter of its size in WAL, beside bare pgBackRest with asynchronous fetching. */
+import { FaultCluster, type FaultServer } from '../../test/faults/fault-cluster.js';
+import { Store } from '../../test/faults/store.js';
+import { ensureImage } from '../../test/support/image.js';
+import { mustRun } from '../../test/support/shell.js';
+import { inTurns, type Benchmark, type Series } from '../kit.js';
+
+const deadline = 3_600_000;
+const megabytes: Readonly<Record<string, number>> = { '100MB': 100, '1GB': 1024, '10GB': 10 * 1024 };
+const cases = Object.keys(megabytes);
+/** Eight fill a page. */
+const rowsPerMegabyte = 1024;
+const rowsPerUpdate = 2048;
+/** Half of a row cannot be compressed. */
+const payload = `${[1, 2, 3, 4, 5, 6, 7, 8].map((n) => `sha512(int8send(i * 8 + ${n}))`).join(' || ')}, repeat('x', 440)`;
+const data = '/var/lib/postgresql/17/main.restored';
+const control = `pg_ctl --silent --timeout 3600 --log /tmp/log --pgdata ${data}`;
+const plainServer = '-c listen_addresses= -c shared_preload_libraries= -c archive_mode=off';
+
+/** Each reads the store's settings from /tmp/store/store.conf, and leaves a stopped, synced server's data. */
+const restores = {
+  pgraft: '{ grep ^repo1- /tmp/store/store.conf; echo to=latest; } | pgraft-node restore >/dev/null',
+  // as many processes and as little syncing as ours, and a spool from which a rename delivers
+  bare: `
+    mkdir -p ${data} ~/spool
+    processes=$(($(nproc) < 2 ? 2 : $(nproc) > 8 ? 8 : $(nproc)))
+    bare="/usr/bin/pgbackrest --stanza=pgraft --config-include-path=/tmp/store --pg1-path=${data} --process-max=$processes"
+    $bare restore
+    echo "restore_command = '$bare --archive-async --spool-path=$HOME/spool archive-get %f %p'" >>${data}/postgresql.auto.conf
+    ${control} --options '${plainServer} -c fsync=off -c hot_standby=off' start
+    until pg_isready --quiet; do test -e ${data}/postmaster.pid; sleep 0.2; done
+    ${control} stop
+    initdb --sync-only --pgdata ${data} >/dev/null`,
+};
+
+/** Prints the microseconds, the peak of the memory that is no file cache in kB, and the sum of the updates. */
+const measured = (restore: string) => `
+  mkdir /tmp/store; cat >/tmp/store/store.conf
+  while sleep 0.5; do
+    cat /proc/[0-9]*/smaps_rollup 2>/dev/null | awk '/^Pss_(Anon|Shmem):/ { sum += $2 } END { print sum }'
+  done >/tmp/memory &
+  began=\${EPOCHREALTIME/./}
+  ${restore}
+  echo $((\${EPOCHREALTIME/./} - began))
+  kill $!
+  sort -n /tmp/memory | tail -n 1
+  ${control} --options '${plainServer}' start
+  psql -XAt --dbname app --command 'SELECT sum(updates) FROM bulk'`;
+
+export const restore: Benchmark = {
+  name: 'restore',
+  about: 'a restore with a quarter of its size in WAL, in turns with bare pgBackRest; 10GB needs 40 GB of disk',
+  runs: 3,
+  cases,
+  async measure({ runs, only = cases, signal }) {
+    const series: Series[] = [];
+    for (const size of only) {
+      const cluster = await FaultCluster.form(1, { settings: "shared_buffers = '128MB'\nautovacuum = 'off'" });
+      try {
+        const server = await cluster.primary();
+        const updates = await fillStore(cluster, server, megabytes[size] ?? 0);
+        const settings = await server.exec('cat', 'cluster/backup.d/store.conf');
+        const results = { pgraft: [] as Result[], bare: [] as Result[] };
+        for (const { side } of inTurns(['pgraft', 'bare'] as const, runs)) {
+          signal.throwIfAborted();
+          const result = await restoreOnce(cluster, restores[side], settings);
+          if (result.updates !== updates) throw new Error(`${side} restored ${result.updates} of ${updates} updates`);
+          results[side].push(result);
+        }
+        const ratios = results.pgraft.map(({ seconds }, run) => seconds / (results.bare[run]?.seconds ?? NaN));
+        series.push(
+          ...Object.entries(results).flatMap(([side, all]): Series[] => [
+            { what: `${size}: restore, ${side}`, unit: 's', values: all.map(({ seconds }) => seconds) },
+            { what: `${size}: peak memory, ${side}`, unit: 'MB', values: all.map(({ memory }) => memory) },
+          ]),
+          {
+            what: `${size}: pgraft over bare`,
+            unit: '×',
+            values: ratios,
+            ...(size === '10GB' && { limit: { median: 1.15 } }),
+          },
+        );
+      } finally {
+        cluster.remove();
+      }
+    }
+    return series;
+  },
+};
+
+/** @returns how many rows were updated after the backup */
+async function fillStore(cluster: FaultCluster, server: FaultServer, size: number): Promise<number> {
+  const sql = async (text: string) =>
+    (await mustRun('docker', ['exec', server.container, 'psql', '-XAtqc', text, 'app'], { deadline })).stdout.trim();
+  await sql('CREATE TABLE bulk (id bigint PRIMARY KEY, updates int, noise bytea, filler text)');
+  await sql(`INSERT INTO bulk SELECT i, 0, ${payload} FROM generate_series(1::bigint, ${size * rowsPerMegabyte}) i`);
+  await sql('VACUUM FREEZE bulk');
+  const store = await Store.open(cluster);
+  await sql(`DO $$
+    DECLARE began pg_lsn := pg_current_wal_insert_lsn(); done bigint := 0;
+    BEGIN
+      WHILE pg_current_wal_insert_lsn() - began < ${(size / 4) * 1024 ** 2} LOOP
+        UPDATE bulk SET updates = updates + 1 WHERE id > done AND id <= done + ${rowsPerUpdate};
+        done := done + ${rowsPerUpdate};
+        COMMIT;
+      END LOOP;
+    END $$`);
+  await store.catchUp(deadline);
+  const updates = Number(await sql('SELECT sum(updates) FROM bulk'));
+  await sql('CHECKPOINT');
+  return updates;
+}
+
+type Result = Awaited<ReturnType<typeof restoreOnce>>;
+
+async function restoreOnce(cluster: FaultCluster, script: string, settings: string) {
+  const mounts = ['--volume', '/var/lib/postgresql', '--volume', `${cluster.store}:/var/lib/pgbackrest:ro`];
+  const options = ['--rm', '--init', '--interactive', '--network', 'none', '--no-healthcheck', ...mounts];
+  const args = ['run', ...options, '--entrypoint', 'bash', ensureImage(), '-ec', measured(script)];
+  const { stdout } = await mustRun('docker', args, { input: `${settings}\n`, deadline });
+  const [microseconds = NaN, kilobytes = NaN, updates = NaN] = stdout.trim().split('\n').slice(-3).map(Number);
+  return { seconds: microseconds / 1e6, memory: kilobytes / 1024, updates };
+}
