@@ -16,6 +16,7 @@ import { patroni } from './patroni.js';
 import { pooler } from './pooler.js';
 import { restore } from './restore.js';
 import { revisions } from './revisions.js';
+import { rewind } from './rewind.js';
 import { roles } from './roles.js';
 import { session } from './session.js';
 import { sqlFunctions } from './sql-functions.js';
@@ -56,6 +57,7 @@ export const benchmarks: readonly Benchmark[] = [
   pooler,
   session,
   verify,
+  rewind,
   hostsOutage,
   hostsDelay,
   tls,

@@ -32,7 +32,7 @@ const perServerSettings = [
 ];
 
 // A server sizes these by its own memory and disk (images/server/node/sizing.sh), and PostgreSQL other buffers by those.
-const isAutomatic = `s.sourcefile like '%/sized-%.conf' or s.source = 'default' and s.name like '%\\_buffers' and s.context = 'postmaster'`;
+const isAutomatic = `s.sourcefile like '%/sized-%.conf' or s.source = 'default' and (s.name = 'wal_recycle' or s.name like '%\\_buffers' and s.context = 'postmaster')`;
 
 // For settings that our session overrides (sql.ts), read the value from the configuration files instead.
 const settings = `

@@ -61,12 +61,17 @@ function mountOf(raftVolume: string | undefined): string[] {
   return raftVolume === undefined ? [] : ['--volume', `${raftVolume}:${volumeDirectory}/pgraft`];
 }
 
-function commonOptions({ prefix }: Place, id: number, { logicalReplication }: FaultClusterOptions): string[] {
+function commonOptions(
+  { prefix }: Place,
+  id: number,
+  { logicalReplication, maxCopyRate }: FaultClusterOptions,
+): string[] {
   // a health check that begins just as its container is paused blocks the engine for good (seen with Docker 20.10)
   const unchecked = '--no-healthcheck';
   const logical = logicalReplication === true ? ['--env', 'PGRAFT_LOGICAL_REPLICATION=on'] : [];
+  const rate = maxCopyRate === undefined ? [] : ['--env', `PGRAFT_MAX_COPY_RATE=${maxCopyRate}`];
   // so that our scripts find it
-  return [unchecked, ...logical, '--label', `${clusterLabel}=${prefix}`, '--label', `${nodeLabel}=${id}`];
+  return [unchecked, ...logical, ...rate, '--label', `${clusterLabel}=${prefix}`, '--label', `${nodeLabel}=${id}`];
 }
 
 export class FaultServer {
@@ -206,6 +211,8 @@ export interface FaultClusterOptions extends Disks {
   readonly settings?: string | undefined;
   /** As the cluster's setting of that name. @default false */
   readonly logicalReplication?: boolean | undefined;
+  /** Likewise. @default - no limit */
+  readonly maxCopyRate?: number | undefined;
 }
 
 export interface HostedOptions extends Omit<FaultClusterOptions, keyof Disks> {

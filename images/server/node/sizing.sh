@@ -38,9 +38,9 @@ write_sized_settings() {
     durable_write "$data_sizing_file" "$(sizing)"$'\n'
   fi
   atomic_write "$sized_buffers_file" "$(sized_buffers)"
-  local room
-  room="$(room_for_wal)" || room=0 # update_wal_limits corrects it
-  atomic_write "$sized_wal_file" "$(wal_limits "$room")"
+  local room used
+  measure_wal || room=0 # update_wal_limits corrects it
+  atomic_write "$sized_wal_file" "$(wal_limits "$room" 0)"
 }
 
 sized_buffers() {
@@ -113,18 +113,20 @@ count_servers() {
   printf '%s' $((${#servers[@]} > 0 ? ${#servers[@]} : 1))
 }
 
-# room_for_wal: what pg_wal has now, and this server's share of the free space. On a shared machine, every server is taken
-# to be on the same disk and to keep as much, so the result does not change as WAL grows. False if the disk cannot be asked.
-room_for_wal() {
-  local free used sharers=1
+# measure_wal: sets `used` to what pg_wal has now, and `room` to that plus this server's share of the free space. On a
+# shared machine, every server is taken to be on the same disk and to keep as much, so the room does not change as WAL
+# grows. False if the disk cannot be asked.
+measure_wal() {
+  local free sharers=1
   has_own_machine || sharers="$(count_servers)"
   free="$(df --output=avail -BM "$data_dir/pg_wal" 2>/dev/null)" || return 1
   used="$(du --summarize -BM "$data_dir/pg_wal/" 2>/dev/null)" || true # a checkpoint removes files meanwhile
   [[ "$used" == [0-9]* ]] || return 1
-  printf '%s' $((${used%%M*} + 10#${free//[^0-9]/} / sharers))
+  used="${used%%M*}"
+  room=$((used + 10#${free//[^0-9]/} / sharers))
 }
 
-# wal_limits <room>: a slot is dropped only at a checkpoint, so pg_wal can reach max_slot_wal_keep_size plus
+# wal_limits <room> <used>: a slot is dropped only at a checkpoint, so pg_wal can reach max_slot_wal_keep_size plus
 # max_wal_size. That is at most 5/8 of the room. Powers of two keep the values steady.
 wal_limits() {
   local half=256 cycle
@@ -133,9 +135,9 @@ wal_limits() {
   done
   cycle="$(clamp $((half / 4)) 64 2048)" # the upper bound limits the replay after a crash (decision 0026)
   setting max_wal_size "${cycle}MB"
-  setting wal_keep_size "${cycle}MB"                            # back to the previous checkpoint, which a rewind may need
   setting min_wal_size "$(clamp $((cycle / 16)) 32 "$cycle")MB" # small, because pg_rewind copies recycled segments too
   setting max_slot_wal_keep_size "${half}MB"
+  kept_wal "$cycle" "$2"
 }
 
 # clamp <value> <least> <most>
@@ -144,14 +146,14 @@ clamp() {
   printf '%s' $((value > $2 ? value : $2))
 }
 
-# update_wal_limits: the members and the free space change while PostgreSQL runs.
+# update_wal_limits: the members, the free space and the rate of writes change while PostgreSQL runs.
 update_wal_limits() {
-  local room limits
-  postgresql_runs && room="$(room_for_wal)" || return 0
-  limits="$(wal_limits "$room")"
+  local room used limits
+  postgresql_runs && measure_wal || return 0
+  limits="$(wal_limits "$room" "$used")"
   [[ "$limits" != "$(<"$sized_wal_file")" ]] || return 0
   # not atomic_write: a start may be writing the same file
   printf '%s\n' "$limits" >"$sized_wal_file.next" && mv -fT "$sized_wal_file.next" "$sized_wal_file" || return 1
-  note "its share of the disk has room for $room MB of WAL: the default WAL limits follow"
+  note "its share of the disk has room for $room MB of WAL, and pg_wal has $used MB: the default WAL limits follow"
   signal_postmaster HUP
 }

@@ -19,7 +19,7 @@ afterEach(() => {
 /** In MiB, after a start on a machine of 64 GB. */
 function started(environment: Readonly<Record<string, string>> = onHosts) {
   const start = `memory_of_machine() { echo 64000; }; mkdir -p "$configuration_dir"; write_sized_settings
-    cat "$sized_buffers_file"; echo " $(room_for_wal) $(advised_buffers)"`;
+    cat "$sized_buffers_file"; measure_wal; echo " $room $(advised_buffers)"`;
   const [buffers, room, advised] =
     succeeds(node.call(start, [], environment))
       .stdout.match(/\d+/g)

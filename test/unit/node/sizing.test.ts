@@ -112,6 +112,21 @@ describe('the WAL limits', () => {
     expect(sizesIn(node.read(walFile))).toMatchObject({ max_wal_size: 64 });
   });
 
+  it.each([
+    ['10', 4_000, 128, true],
+    ['200', 4_000, 256, false],
+    ['1200', 4_000, 2_048, false],
+    ['', 4_000, 2_048, false],
+    ['10', 256, 2_048, false],
+  ])('with "%s" MiB needed and %d in pg_wal keep %d', (needed, wal, keep, removes) => {
+    disk(1_000_000, wal);
+    node.program('psql', `echo ${needed}`);
+    expect(atStart()).toMatchObject({ wal_keep_size: 2_048 });
+    update();
+    expect(sizesIn(node.read(walFile))).toMatchObject({ wal_keep_size: keep });
+    expect(node.read(walFile).includes("wal_recycle = 'off'")).toBe(removes);
+  });
+
   it('stay as they are while the disk cannot be asked', () => {
     disk(30_000);
     const before = atStart();

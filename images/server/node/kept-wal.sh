@@ -1,0 +1,34 @@
+# shellcheck shell=bash
+#
+# How much of its WAL a server keeps beyond the slots and the archive (decision 0026). pg_rewind copies all of the
+# primary's pg_wal, so what is kept in vain makes every rewind longer. Sizes are in MiB.
+
+# Twice the WAL since the start of the last checkpoint: the next checkpoint must keep that WAL for a rewind, and more is
+# written until the next look. A checkpoint that has only just begun tells nothing of the load, and lowers nothing.
+#
+# No row while wal_keep_size stands in for slots: a start drops them, so a member that is away may lack one that reaches
+# back far enough. No row either if an operator has chosen how much is kept.
+readonly needed_wal="
+  SELECT div(greatest(
+      2 * (CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - redo_lsn),
+      CASE WHEN checkpoint_time > now() - interval '30 s' THEN pg_size_bytes(current_setting('wal_keep_size')) ELSE 0 END), 1048576)
+    FROM pg_control_checkpoint()
+   WHERE CASE WHEN pg_is_in_recovery() THEN EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')
+              ELSE NOT EXISTS (SELECT FROM pg_replication_slots WHERE starts_with(slot_name, 'pgraft_node_') AND NOT active) END
+     AND (SELECT count(*) = 2 FROM pg_settings WHERE name IN ('wal_keep_size', 'min_wal_size') AND sourcefile LIKE '%/sized-wal.conf')"
+
+# kept_wal <max_wal_size> <size of pg_wal>: prints the settings. Unless PostgreSQL tells that less will do, it keeps
+# max_wal_size, within which it plans two checkpoints.
+kept_wal() {
+  local keep="$1" least needed=''
+  least="$(clamp $(($1 / 16)) 64 "$1")"
+  (($2 <= 2 * least)) || needed="$(try_local_query "$needed_wal")"
+  if [[ "$needed" =~ ^[0-9]+$ ]]; then
+    while ((keep / 2 >= least && keep / 2 >= needed)); do
+      keep=$((keep / 2))
+    done
+  fi
+  setting wal_keep_size "${keep}MB"
+  # A checkpoint would rename what it frees for a load that has ended, and pg_rewind copies recycled segments too.
+  ((keep == $1 || keep > least)) || setting wal_recycle off
+}
