@@ -58,7 +58,7 @@ export function state(changes: Partial<NodeState> = {}): NodeState {
   };
 }
 
-export function stateLines(of: Partial<Record<keyof NodeState, string>>): string {
+export function stateLines(of: Partial<Record<keyof NodeState, string | number>>): string {
   return Object.entries(of)
     .map(([key, value]) => `${key}=${value}\n`)
     .join('');
