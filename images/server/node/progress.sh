@@ -43,7 +43,7 @@ record_progress() {
 
 # drop_progress <file with the output>: leaves the lines that belong in the log.
 drop_progress() {
-  sed -E -i "\\#$progress_pattern#d" "$1" 2>/dev/null || true # as above
+  sed -E -i "\\#$progress_pattern#d; /^waiting for checkpoint$/d" "$1" 2>/dev/null || true # as above
 }
 
 # read_progress: sets `copied` to bytes and `progress` to a phrase; both are empty unless a copy runs. The rate is taken

@@ -17,7 +17,7 @@ afterEach(() => {
 
 /** Statements for a fake program: it reports its progress in two writes, and goes on once `state` has shown that. */
 const reports = `
-  printf '   0/4096000 kB (0%%) copied\\n1024' >&2; sleep 0.1; printf '000/4096000 kB (25%%) copied\\n' >&2
+  echo 'waiting for checkpoint' >&2; printf '   0/4096000 kB (0%%) copied\\n1024' >&2; sleep 0.1; printf '000/4096000 kB (25%%) copied\\n' >&2
   until bash '${script}' state >"$PGRAFT_ROOT/seen" && grep -q '^copied=[1-9]' "$PGRAFT_ROOT/seen"; do :; done`;
 
 it.each([
@@ -34,7 +34,7 @@ it.each([
       new RegExp(`^message=${message}, primary of term 7 \\(1000 of 4000 MB, [\\d.]+ MB/s, \\d+ s left\\)$`, 'm'),
     );
     expect(node.read('seen')).toContain(`copied=${1000 * megabyte}\n`);
-    expect(result.stderr).not.toContain(' kB ');
+    expect(result.stderr).not.toMatch(/ kB |waiting for checkpoint/);
     expect(node.state()).not.toHaveProperty('copied');
   },
 );
