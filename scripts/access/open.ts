@@ -4,8 +4,10 @@ import { systemClock, type Clock } from '../lib/clock.js';
 import { readSecrets, secretsPath, type Secrets } from '../state/secrets.js';
 import { isInForce, readTls } from '../state/tls-state.js';
 import { answeringObjects, openDocker, type Docker } from './docker.js';
+import { Patience } from './patience.js';
 import type { Sources } from './read.js';
 import { borrowSecrets, ofCommand, refreshSecrets } from './recover-secrets.js';
+import { watchServers } from './sign-of-life.js';
 import { openSql, type SessionOptions, type Sql, type SqlOptions } from './sql.js';
 import type { ClusterView } from './view.js';
 
@@ -60,7 +62,7 @@ export async function withDeployedLive<T>(
   return withLive(cluster, work, refreshSecrets);
 }
 
-/** Opens SQL access to a cluster. A server that rejects the password is reached through its container. */
+/** Opens SQL access to a cluster. A server that rejects the password is reached through its container, and a slow one is waited for. */
 export function openClusterSql(
   docker: Docker,
   prefix: string,
@@ -71,7 +73,14 @@ export function openClusterSql(
     const { containers } = await answeringObjects(prefix, docker);
     return containers.find(({ postgres }) => postgres?.host === host && postgres.port === port)?.container;
   };
-  return openSql(password, { ...options, containerOf, engines: docker, prefersTls: isInForce(readTls(prefix)) });
+  const patience = new Patience(watchServers(docker, prefix));
+  return openSql(password, {
+    ...options,
+    containerOf,
+    patience,
+    engines: docker,
+    prefersTls: isInForce(readTls(prefix)),
+  });
 }
 
 /** Run `work` with the cluster opened, and close it whatever happens. */

@@ -1,7 +1,8 @@
 /** Reads one server's PostgreSQL and Raft state over SQL. */
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { nodeName } from '../../cluster/topology.js';
-import { messageOf } from '../lib/errors.js';
+import { codeOf, messageOf } from '../lib/errors.js';
+import { isBusy, tooManyConnections } from './patience.js';
 import type { Sql, SqlRow } from './sql.js';
 import type { CopyView, MemberView, NetworkView, PostgresView, Promotion, RaftView, StreamView } from './view.js';
 
@@ -69,13 +70,15 @@ export async function readNode(sql: Sql, endpoint: Endpoint, deadline: number): 
       ...(sql.refusesPassword?.(endpoint) === true && { refusesPassword: true }),
     };
   } catch (error) {
-    return noAnswer(messageOf(error));
+    return isBusy(error) ? busyAnswer(error) : noAnswer(messageOf(error));
   }
   try {
     const [facts] = await sql.query(endpoint, raftFacts, { deadline });
     const members = await sql.query(endpoint, memberFacts, { deadline });
-    return { postgres, raft: readRaft(facts), members: members.map(readMember) };
+    const slow = sql.wasSlow?.(endpoint) === true && { slow: true as const };
+    return { postgres: { ...postgres, ...slow }, raft: readRaft(facts), members: members.map(readMember) };
   } catch (error) {
+    if (isBusy(error)) return busyAnswer(error);
     return { postgres, raft: { available: false, problem: messageOf(error) }, members: [] };
   }
 }
@@ -83,6 +86,12 @@ export async function readNode(sql: Sql, endpoint: Endpoint, deadline: number): 
 /** The result for a server that could not be queried. */
 export function noAnswer(problem: string): SqlAnswer {
   return { postgres: { accepting: false, problem }, raft: { available: false, problem }, members: [] };
+}
+
+function busyAnswer(error: unknown): SqlAnswer {
+  const isFull = codeOf(error) === tooManyConnections;
+  const problem = isFull ? `it has no free connection (${messageOf(error)})` : messageOf(error);
+  return { ...noAnswer(problem), postgres: { accepting: false, problem, busy: true } };
 }
 
 function readPostgres(facts: SqlRow, streams: readonly SqlRow[]): PostgresView {

@@ -1,12 +1,14 @@
-/** Builds a ClusterView from Docker and SQL, querying the servers in parallel with short deadlines. */
+/** Builds a ClusterView from Docker and SQL, querying the servers in parallel. */
 import { containerName, maximumNodes, networkName, nodeName, volumeName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
 import { UnreachableError } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
 import { askState, type NodeAnswer } from './node-state.js';
+import { shortDeadline } from './patience.js';
 import { noAnswer, readNode, type SqlAnswer } from './read-node.js';
+import { askWorker } from './read-worker.js';
 import type { Sql } from './sql.js';
-import type { ClusterView, DockerView, MemberView, NodeView } from './view.js';
+import { whyBusy, type ClusterView, type DockerView, type MemberView, type NodeView } from './view.js';
 import type { Clock } from '../lib/clock.js';
 import { creatingCommand } from '../lib/own-stack.js';
 
@@ -16,8 +18,6 @@ export interface Sources {
   readonly docker: Docker;
   /** Undefined if the superuser's password is unknown; SQL queries are then skipped. */
   readonly sql: Sql | undefined;
-  /** Milliseconds for each query to a server. @default 900 */
-  readonly deadline?: number;
 }
 
 export interface Reading {
@@ -27,9 +27,12 @@ export interface Reading {
   readonly askEntryPoint?: boolean;
   /** Milliseconds for its answer. Only it knows of lost data, and a busy machine is slow to start it. @default 5000 */
   readonly entryPointDeadline?: number;
+  /**
+   * Ask the consensus worker of a server that is full or too slow. It tells less (see `unqueried`), which is enough to
+   * describe the cluster but not to change it. @default false
+   */
+  readonly askWorker?: boolean;
 }
-
-const queryDeadline = 900;
 
 /**
  * Read the cluster as it is now. Servers and machines that do not answer are part of the view; it is an error only if no
@@ -67,13 +70,13 @@ export async function readExistingCluster(sources: Sources, reading: Reading = {
 }
 
 async function readServer(
-  { prefix, docker, sql, deadline = queryDeadline }: Sources,
+  { prefix, docker, sql }: Sources,
   container: Container,
-  { askEntryPoint = true, entryPointDeadline = 5_000 }: Reading,
+  { askEntryPoint = true, entryPointDeadline = 5_000, askWorker: asksWorker = false }: Reading,
 ): Promise<{ node: NodeView; members: readonly MemberView[] }> {
   const { postgres: endpoint, node: id, name, container: full } = container;
   const running = container.status === 'running';
-  const answer = await askSql();
+  const answer = await orWorker(await askSql());
   const silent = running && (!answer.postgres.accepting || !answer.raft.available) && askEntryPoint;
   const entryPoint = silent ? await askState(docker, full, entryPointDeadline).catch(unlessMachine) : undefined;
   const { postgres, raft, members } = answer;
@@ -90,7 +93,16 @@ async function readServer(
     if (!running) return noAnswer(`the container is ${container.status}`);
     if (endpoint === undefined) return noAnswer('its port is not published');
     if (sql === undefined) return noAnswer('the password is not known: the secrets are missing');
-    return readNode(sql, endpoint, deadline);
+    return readNode(sql, endpoint, shortDeadline);
+  }
+
+  async function orWorker(ofSql: SqlAnswer): Promise<SqlAnswer> {
+    if (!asksWorker || ofSql.postgres.accepting || ofSql.postgres.busy !== true) return ofSql;
+    const { problem } = ofSql.postgres;
+    const told = await askWorker(docker, full);
+    if (told === undefined) return ofSql;
+    if (!told.isRunning) return noAnswer(`it hangs or restarts; ${problem}`);
+    return { ...told, postgres: { ...told.postgres, unqueried: problem } };
   }
 }
 
@@ -142,8 +154,11 @@ function notInHosts(id: number): { readonly problem: string } {
 /** The newest member list: the leader's, or else that of the server with the highest commit index. */
 function membersOf(read: readonly { node: NodeView; members: readonly MemberView[] }[]): readonly MemberView[] {
   const reporting = read.filter(({ members }) => members.length > 0);
-  const applied = ({ node: { raft } }: { node: NodeView }) =>
-    raft.available ? raft.commitIndex + (raft.state === 'leader' ? Number.MAX_SAFE_INTEGER / 2 : 0) : -1;
+  // a worker's list has no times of heartbeats
+  const applied = ({ node, node: { raft } }: { node: NodeView }) =>
+    raft.available && whyBusy(node) === undefined
+      ? raft.commitIndex + (raft.state === 'leader' ? Number.MAX_SAFE_INTEGER / 2 : 0)
+      : -1;
   return reporting.sort((a, b) => applied(b) - applied(a))[0]?.members ?? [];
 }
 
@@ -172,7 +187,7 @@ export function openWatch(
     const askEntryPoint = clock.now() - askedAt >= entryPointEvery;
     if (askEntryPoint) askedAt = clock.now();
     // a watch asks again soon, and must not be late for what SQL tells
-    const entryPointDeadline = sources.deadline ?? queryDeadline;
+    const entryPointDeadline = shortDeadline;
     const view = await readCluster(sources, { objects: objects.value, askEntryPoint, entryPointDeadline });
     return view && { ...view, nodes: view.nodes.map(remember) };
   };

@@ -8,6 +8,7 @@ import { codeOf, messageOf } from '../lib/errors.js';
 import { streamInto } from './container-socket.js';
 import { deadlineOn, type Engine } from './engine.js';
 import { openEngines, type Engines } from './engines.js';
+import { tooManyConnections, type Patience } from './patience.js';
 
 /**
  * Settings our sessions rely on. Sent at login, they override postgresql.conf, ALTER DATABASE and ALTER ROLE.
@@ -66,16 +67,19 @@ export interface Sql {
   /**
    * Run one statement on a server as its superuser.
    *
-   * @param deadline milliseconds for connecting and the statement together
+   * @param deadline milliseconds for connecting and the statement together; a slow server gets more (patience.ts)
+   * @param isFirm not even a slow server gets more. @default false
    * @throws Error with PostgreSQL's, or the connection's, message
    */
   query(
     endpoint: Endpoint,
     text: string,
-    options: { values?: readonly unknown[]; deadline: number },
+    options: { values?: readonly unknown[]; deadline: number; isFirm?: boolean },
   ): Promise<SqlRow[]>;
   /** Whether that server refused our password, and was asked through its container. @default false */
   readonly refusesPassword?: (endpoint: Endpoint) => boolean;
+  /** Whether a query has waited notably for that server. @default false */
+  readonly wasSlow?: (endpoint: Endpoint) => boolean;
   /** End every connection. */
   close(): void;
 }
@@ -96,6 +100,8 @@ export interface SqlOptions extends SessionOptions {
    * @default - the query fails
    */
   readonly containerOf?: (endpoint: Endpoint) => Promise<string | undefined>;
+  /** @default - every deadline is firm */
+  readonly patience?: Patience;
   /** @default - those of openEngines() */
   readonly engines?: Engines;
   /** Try TLS first, so that the servers log no refusal. @default - only on the machines of `hosts` */
@@ -118,18 +124,23 @@ interface Route {
   readonly endpoint: Endpoint;
   /** If set, connect through this container instead of the endpoint. */
   readonly container: string | undefined;
-  readonly deadline: number;
+  /** Milliseconds for which a login is repeated at a full server. */
+  readonly retryFor: number;
+  /** Ends the login. */
+  readonly end: AbortSignal;
 }
 
-/** Milliseconds; docker exec is slow to start a process. */
-const containerDeadline = 5_000;
+interface Kept {
+  readonly session: Promise<Session>;
+  readonly login: AbortController;
+}
+
 /** Milliseconds between login attempts while the server has no free connection. */
 const retryPause = 50;
-/** SQLSTATEs: invalid_password, invalid_authorization_specification, too_many_connections. */
+/** SQLSTATEs: invalid_password, invalid_authorization_specification. */
 const wrongPassword = '28P01';
 const notAuthorized = '28000';
 const refusals = [wrongPassword, notAuthorized];
-const tooManyConnections = '53300';
 
 /**
  * Keeps one connection per server: wait loops poll many times a second, and each new connection costs the server a
@@ -139,15 +150,16 @@ const tooManyConnections = '53300';
  */
 export function openSql(
   password: string,
-  { renewPassword, containerOf, engines = openEngines(), ...options }: SqlOptions = {},
+  { renewPassword, containerOf, patience, engines = openEngines(), ...options }: SqlOptions = {},
 ): Sql {
   let current = password;
   let renewal: Promise<string | undefined> | undefined;
-  const sessions = new Map<string, Promise<Session>>();
+  const sessions = new Map<string, Kept>();
   const refusing = new Map<string, string>();
-  const drop = (key: string, session: Promise<Session>) => {
-    if (sessions.get(key) === session) sessions.delete(key);
-    session.then(
+  const drop = (key: string, kept: Kept) => {
+    if (sessions.get(key) === kept) sessions.delete(key);
+    kept.login.abort();
+    kept.session.then(
       ({ client, stream }) => {
         // says goodbye without waiting for an answer; with TLS, the server would log a reset otherwise
         client.end().catch(() => undefined);
@@ -157,31 +169,33 @@ export function openSql(
     );
   };
   // Forget a session when it closes, so that a stale connection is not mistaken for a failed server.
-  const keep = (key: string, session: Promise<Session>) => {
-    sessions.set(key, session);
-    session.then(
+  const keep = (key: string, route: Omit<Route, 'end'>) => {
+    const login = new AbortController();
+    const kept = { login, session: open({ ...route, end: login.signal }, { password: current, ...options }) };
+    sessions.set(key, kept);
+    kept.session.then(
       ({ stream }) => {
         stream.once('close', () => {
-          drop(key, session);
+          drop(key, kept);
         });
       },
       () => undefined,
     );
+    return kept;
   };
-  const ask = async (endpoint: Endpoint, text: string, values: readonly unknown[], deadline: number) => {
+  const ask: Sql['query'] = async (endpoint, text, { values = [], deadline, isFirm = false }) => {
     const key = addressOf(endpoint);
-    const container = refusing.get(key);
     const engine = engines.engineAt(endpoint);
-    const limit = deadlineOn(engine, container === undefined ? deadline : Math.max(deadline, containerDeadline));
-    const route = { engine, endpoint, container, deadline: limit };
-    const session = sessions.get(key) ?? open(route, { password: current, ...options });
-    if (!sessions.has(key)) keep(key, session);
+    const limit = deadlineOn(engine, deadline);
+    const patient = isFirm ? undefined : patience;
+    const retryFor = Math.max(limit, patient?.limits.full ?? 0);
+    const kept = sessions.get(key) ?? keep(key, { engine, endpoint, container: refusing.get(key), retryFor });
     try {
-      const work = session.then(async ({ client }) => client.query<SqlRow>(text, [...values]));
-      return (await within(limit, 'PostgreSQL', work)).rows;
+      const work = kept.session.then(async ({ client }) => client.query<SqlRow>(text, [...values]));
+      return (await (patient?.wait(endpoint, limit, work) ?? within(limit, 'PostgreSQL', work))).rows;
     } catch (error) {
       // The connection survives a statement error, but distinguishing that case is not worth it.
-      drop(key, session);
+      drop(key, kept);
       throw error;
     }
   };
@@ -197,20 +211,21 @@ export function openSql(
     }
   };
   return {
-    async query(endpoint, text, { values = [], deadline }) {
+    async query(endpoint, text, asking) {
       try {
-        return await askRenewing(endpoint, text, values, deadline);
+        return await askRenewing(endpoint, text, asking);
       } catch (error) {
         const isNew = refusals.includes(codeOf(error)) && !refusing.has(addressOf(endpoint));
         const container = isNew ? await containerOf?.(endpoint) : undefined;
         if (container === undefined) throw error;
         refusing.set(addressOf(endpoint), container);
-        return ask(endpoint, text, values, deadline);
+        return ask(endpoint, text, asking);
       }
     },
     refusesPassword: (endpoint) => refusing.has(addressOf(endpoint)),
+    wasSlow: (endpoint) => patience?.wasSlow(endpoint) === true,
     close() {
-      for (const [key, session] of [...sessions]) drop(key, session);
+      for (const [key, kept] of [...sessions]) drop(key, kept);
     },
   };
 }
@@ -239,7 +254,7 @@ export async function readEach<T>(
 
 /** Retries on too_many_connections: other clients occupy even the superuser's reserved slots while they log in. */
 async function open(route: Route, login: Login): Promise<Session> {
-  const until = performance.now() + route.deadline - 2 * retryPause;
+  const until = performance.now() + route.retryFor - 2 * retryPause;
   for (;;) {
     try {
       return await connect(route, login);
@@ -251,7 +266,7 @@ async function open(route: Route, login: Login): Promise<Session> {
 }
 
 async function connect(
-  { engine, endpoint, container, deadline }: Route,
+  { engine, endpoint, container, end }: Route,
   { password, database = 'postgres', settings = {}, prefersTls = false }: Login,
 ): Promise<Session> {
   const login = {
@@ -260,13 +275,14 @@ async function connect(
     password,
     application_name: 'pgraft-cluster scripts',
     options: optionsWith(settings),
-    connectionTimeoutMillis: deadline,
+    end,
   };
   if (container === undefined) return logInAt(engine, endpoint, login, prefersTls);
   return logInOn(streamInto(container, engine), endpoint, login, false);
 }
 
-type ClientLogin = pg.ClientConfig & { readonly connectionTimeoutMillis: number };
+/** Something has to end a login that gets no answer. */
+type ClientLogin = pg.ClientConfig & ({ readonly connectionTimeoutMillis: number } | { readonly end: AbortSignal });
 
 /**
  * Logs in with or without TLS, whichever the other end takes. The certificate is not verified: the connection does not
@@ -357,11 +373,18 @@ async function logInOn(
   const client = new pg.Client({ host, port, ...login, ...tls, stream: () => stream });
   // a connection that breaks between two queries is noticed by the next query, which then drops it
   client.on('error', () => stream.destroy());
+  const end = 'end' in login ? login.end : undefined;
+  const giveUp = () => stream.destroy(new Error('the login was given up'));
+  end?.addEventListener('abort', giveUp);
   try {
-    await client.connect();
+    const connected = client.connect();
+    if (end?.aborted === true) giveUp();
+    await connected;
   } catch (error) {
     stream.destroy();
     throw error;
+  } finally {
+    end?.removeEventListener('abort', giveUp);
   }
   return { client, stream };
 }

@@ -159,6 +159,8 @@ export const pressure = z.object({
       bytes,
     }),
   ),
+  /** On the primary: the members that do not stream, and whose slots keep vacuum from removing rows. */
+  absentMembers: z.array(z.object({ id: z.number(), since: time, transactions: z.number() })).optional(),
   prepared: z.array(z.object({ gid: z.string(), database: z.string(), since: time })),
   /** The oldest transaction that keeps vacuum from removing rows. */
   transaction: z

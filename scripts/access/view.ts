@@ -113,9 +113,23 @@ export interface DockerView {
 }
 
 export type PostgresView =
-  | { readonly accepting: false; readonly problem: string }
+  | {
+      readonly accepting: false;
+      readonly problem: string;
+      /** It runs, but is full or too slow. @default false */
+      readonly busy?: true;
+    }
   | {
       readonly accepting: true;
+      /**
+       * Why it could not be queried: it is full or too slow. Its consensus worker has told the rest, but not the
+       * synchronous names, the commit index, a replay lag beyond the flush lag, or any optional field but the network.
+       *
+       * @default - it was queried
+       */
+      readonly unqueried?: string;
+      /** A query has waited notably for it. @default false */
+      readonly slow?: true;
       readonly inRecovery: boolean;
       readonly timeline: number;
       /** End of WAL written (primary) or received (standby). */
@@ -164,7 +178,7 @@ export type RaftView =
   | { readonly available: false; readonly problem: string }
   | {
       readonly available: true;
-      /** leader, follower, candidate or unavailable. */
+      /** leader, follower, candidate or unavailable; unknown if an unqueried server knows no leader. */
       readonly state: string;
       readonly term: number;
       /** 0 when no leader is known. */
@@ -242,6 +256,17 @@ export function answeringServers({ nodes }: ClusterView): { readonly id: number;
   return nodes.flatMap(({ id, endpoint, postgres }) =>
     endpoint !== undefined && postgres.accepting ? [{ id, endpoint }] : [],
   );
+}
+
+/** Why a server that runs could not be queried; undefined if it was, or if it is not known to run. */
+export function whyBusy({ postgres }: NodeView): string | undefined {
+  if (postgres.accepting) return postgres.unqueried;
+  return postgres.busy === true ? postgres.problem : undefined;
+}
+
+/** No server tells who leads, and yet some run. */
+export function isLeaderUnknown({ nodes }: ClusterView): boolean {
+  return nodes.every(({ raft }) => !raft.available) && nodes.some((node) => whyBusy(node) !== undefined);
 }
 
 /** The newest term that any server knows; 0 when none answers. */

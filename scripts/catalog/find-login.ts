@@ -29,7 +29,7 @@ export async function findLogin(role: string, wanted: string | undefined, live: 
     throw new UserError(
       `role ${shownName(role)} belongs to the cluster; ${commandName('psql')} opens a session as the superuser`,
     );
-  const view = await readExistingCluster({ ...live, deadline: 3_000 }, { askEntryPoint: false });
+  const view = await readExistingCluster(live, { askEntryPoint: false });
   const primary = primaryOf(view)?.endpoint;
   const endpoint = primary ?? answeringServers(view)[0]?.endpoint;
   if (endpoint === undefined)

@@ -22,7 +22,7 @@ export async function run(): Promise<number> {
   const { given, rest } = split(command.args, process.argv);
   const settings = loadSettings(projectDirectory);
   const { container, engine, options } = await withLive(settings, async (live) => {
-    const view = await readExistingCluster(live, { askEntryPoint: false });
+    const view = await readExistingCluster(live, { askEntryPoint: false, askWorker: true });
     const server = given === undefined ? pickPrimary(view) : pickNode(view.nodes, given);
     const { container } = server;
     return { container, engine: live.docker.engineOf(container), options: await loginOptions(container, live.docker) };

@@ -54,7 +54,7 @@ interface Options {
 }
 
 /** Milliseconds. */
-const deadlines = { tls: 5_000, slowServer: 5_000 };
+const deadlines = { tls: 5_000 };
 
 export const command = openCommand('url')
   .description('Print the read-write URL, password included, for libpq and drivers that take several hosts.')
@@ -305,12 +305,7 @@ function driverName(text: string): Driver {
 
 /** The server that currently has the wanted role, for a driver that takes only one host. */
 async function serverNow(containers: readonly Container[], live: Live, wanted: Wanted): Promise<Container> {
-  const reading = { askEntryPoint: false };
-  const first = await readExistingCluster(live, reading);
-  // on a busy machine the primary may only have answered late
-  const view = primaryOf(first)
-    ? first
-    : await readExistingCluster({ ...live, deadline: deadlines.slowServer }, reading);
+  const view = await readExistingCluster(live, { askEntryPoint: false, askWorker: true });
   const primary = primaryOf(view)?.id;
   const standby = view.nodes.find(({ id, postgres }) => id !== primary && postgres.accepting)?.id;
   const id = wanted.readOnly ? (standby ?? primary) : primary;

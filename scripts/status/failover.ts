@@ -13,10 +13,12 @@ import { synchronousSetOf } from './synchronous-set.js';
 import { disagreementReason } from './verification-lines.js';
 import {
   findNode,
+  isLeaderUnknown,
   leaderOf,
   newestTerm,
   primaryOf,
   streamOf,
+  whyBusy,
   type ClusterView,
   type NodeView,
 } from '../access/view.js';
@@ -39,13 +41,19 @@ export function failoverSafety(view: ClusterView): FailoverSafety {
   const reasons = primary === undefined ? [whyNoPrimary(view)] : reasonsAgainst(view, primary);
   const seconds = primary === undefined ? 0 : Math.round(longestReplay(view, primary).bytes / replayedBytesPerSecond);
   const safe = reasons.length === 0;
-  const unchecked = safe ? uncheckedLinks(view) : undefined;
+  const unchecked = safe ? (uncheckedServers(view) ?? uncheckedLinks(view)) : undefined;
   return {
     safe,
     reasons,
     ...(seconds > 0 && { replaySeconds: seconds }),
     ...(unchecked !== undefined && { unchecked }),
   };
+}
+
+/** Only a query tells what blocks a server's role. */
+function uncheckedServers({ nodes }: ClusterView): string | undefined {
+  const busy = nodes.filter((node) => whyBusy(node) !== undefined).map(({ container }) => container);
+  return busy.length === 0 ? undefined : `not checked: whether anything blocks the role of ${busy.join(' or ')}`;
 }
 
 /** `yes`, `yes, in about <n> s: <cause of the delay>`, or `no: <why, and what to do>`. */
@@ -72,6 +80,7 @@ function longestReplay(view: ClusterView, primary: NodeView): { readonly contain
 export function whyNoPrimary(view: ClusterView): string {
   const unasked = unaskedLeader(view);
   if (unasked !== undefined) return `the leader cannot be asked: ${describeProblems(view, [unasked])}`;
+  if (isLeaderUnknown(view)) return `no server can be asked: ${describeProblems(view, view.nodes)}`;
   const { up, voters, needed } = quorumOf(view);
   if (up < needed) {
     const silent = others(view).filter(({ raft }) => !raft.available);

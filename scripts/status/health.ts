@@ -11,18 +11,20 @@ import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
 import { lostServerProblems } from './lost-servers.js';
-import { dockerFor, unaskedLeader, unreachableProblem } from './machine-advice.js';
+import { dockerFor, isHeard, unaskedLeader, unreachableProblem } from './machine-advice.js';
 import { sizeText } from './format.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
-import { uncheckedProblems } from './unchecked.js';
+import { busyProblem, uncheckedProblems } from './unchecked.js';
 import { verificationProblems } from './verification-lines.js';
 import {
   findNode,
+  isLeaderUnknown,
   leaderOf,
   newestTerm,
   primaryOf,
   streamOf,
+  whyBusy,
   type ClusterView,
   type NodeView,
 } from '../access/view.js';
@@ -60,6 +62,7 @@ export function problemsOfMembers(view: ClusterView, except?: number): string[] 
 /** One sentence: healthy or not, and what that means. */
 export function healthSentence(view: ClusterView): string {
   const problems = problemsOf(view);
+  if (isLeaderUnknown(view)) return 'not healthy: its servers are too busy to tell whether a majority is up';
   const { meaning } = quorumOf(view);
   return problems.length === 0 ? `healthy: ${meaning}` : `not healthy: ${meaning}`;
 }
@@ -67,7 +70,8 @@ export function healthSentence(view: ClusterView): string {
 /** The quorum state, based on which voters answer. Until the members are known, every node counts as a voter. */
 export function quorumOf(view: ClusterView) {
   const voters = votersOf(view);
-  const down = view.nodes.filter(({ raft }) => !raft.available).map(({ id }) => id);
+  const votes = (node: NodeView) => node.raft.available || (whyBusy(node) !== undefined && isHeard(view, node.id));
+  const down = view.nodes.filter((node) => !votes(node)).map(({ id }) => id);
   return { ...quorumState(voters, down), needed: majority(voters.length) };
 }
 
@@ -88,6 +92,7 @@ function clusterProblems(view: ClusterView): string[] {
   const primary = primaryOf(view);
   const lostMajority = hopelessSentence(view, votersOf(view));
   const unasked = unaskedLeader(view);
+  if (isLeaderUnknown(view)) return ['no server could be asked, so the leader is not known'];
   if (unasked !== undefined) return [`${unasked.container} leads, and whether it accepts writes is not known`];
   const problems: string[] = lostMajority === undefined ? [] : [lostMajority];
   const writers = view.nodes.filter(({ postgres }) => postgres.accepting && !postgres.inRecovery);
@@ -113,7 +118,7 @@ function nodeProblems(view: ClusterView, node: NodeView): string[] {
     roleProblem(node) ??
     pagesProblem(view, node) ??
     streamProblem(view, node);
-  return problem === undefined ? [] : [`${node.container}: ${problem}`];
+  return [problem, busyProblem(view, node)].flatMap((one) => (one === undefined ? [] : `${node.container}: ${one}`));
 }
 
 function processProblem(view: ClusterView, node: NodeView): string | undefined {
@@ -137,6 +142,7 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
     return `cut off from the cluster's network${since}; ${command} brings it back`;
   }
   if (!postgres.accepting) {
+    if (postgres.busy === true) return undefined;
     if (entryPoint?.asked === true) {
       const { phase, message, data, configured } = entryPoint.state;
       const isEmptied =
@@ -217,6 +223,8 @@ function streamProblem(view: ClusterView, node: NodeView): string | undefined {
   const primary = primaryOf(view);
   if (primary === undefined || primary.id === node.id) return undefined;
   const stream = streamOf(primary, node);
+  // the worker does not tell an incomplete stream from none
+  if (stream === undefined && whyBusy(primary) !== undefined) return `confirms no commit of ${primary.container}`;
   if (stream === undefined) return `does not stream from ${primary.container}`;
   if (stream.incomplete === true) return 'its new data is being completed: it confirms no commit until then';
   if (stream.state !== 'streaming') return `its stream from ${primary.container} is in state ${stream.state}`;

@@ -4,7 +4,7 @@ import { isLost, machineName, sshTarget, withoutLost, type Machine } from '../..
 import { majority } from '../../cluster/quorum.js';
 import { maximumNodes } from '../../cluster/topology.js';
 import { dockerAt } from '../access/docker-errors.js';
-import { leaderOf, type ClusterView, type NodeView } from '../access/view.js';
+import { leaderOf, whyBusy, type ClusterView, type NodeView } from '../access/view.js';
 
 /** How a docker command about server `id`, or about the companions on its machine, begins. */
 export function dockerFor({ machines }: { readonly machines?: readonly Machine[] | undefined }, id?: number): string {
@@ -51,10 +51,12 @@ export function isHeard(view: ClusterView, id: number): boolean {
   );
 }
 
-/** The leader according to its followers, if its machine cannot be asked. */
+/** The leader according to its followers, if its machine cannot be asked or it is too busy to tell. */
 export function unaskedLeader(view: ClusterView): NodeView | undefined {
   if (leaderOf(view) !== undefined) return undefined;
-  return view.nodes.find(({ id, unreachable }) => unreachable === true && isHeard(view, id));
+  return view.nodes.find(
+    (node) => (node.unreachable === true || whyBusy(node) !== undefined) && isHeard(view, node.id),
+  );
 }
 
 /** The problem of a server whose machine cannot be asked. @param since see sincePhrase() */

@@ -18,8 +18,8 @@ const query = `
     '') as value
   from unnest(array['session_preload_libraries', 'local_preload_libraries']) wanted`;
 const defaults = z.array(z.object({ name: z.string(), value: z.string() }));
-/** Milliseconds; docker exec is slow to start a process. */
-const loginDeadline = 5_000;
+/** Milliseconds; on a busy machine `docker exec` alone takes seconds. */
+const loginDeadline = 30_000;
 
 /** One problem for each server that a pooler leads to, and that ends the sessions of all clients at login. */
 export async function readPreloadProblems(
@@ -36,7 +36,7 @@ export async function readPreloadProblems(
       if (set.length === 0) return [];
       const options = set.map(({ name, value }) => `-c ${name}=${value.replaceAll(/[\s\\]/g, '\\$&')}`);
       const login = ['env', `PGOPTIONS=${sessionOptions} ${options.join(' ')}`, ...asSuperuser, '--command', 'select'];
-      const outcome = await docker.exec(container, login, { deadline: Math.max(deadline, loginDeadline) });
+      const outcome = await docker.exec(container, login, { deadline: loginDeadline });
       const { ok, problem } = outcome;
       if (isUnanswered(outcome)) throw new Error(problem);
       const settings = set.map(({ name, value }) => `${name} = '${value}'`).join(' and ');

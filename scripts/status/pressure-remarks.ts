@@ -44,6 +44,7 @@ export function pressureRemarks(view: ClusterView): string[] {
   return describeEach(view, (pressure, context) => [
     ...walRemarks(pressure),
     ...slotRemarks(pressure, context),
+    ...absenceRemarks(view, pressure, context),
     ...preparedRemarks(pressure, context),
     ...transactionRemarks(pressure, context),
     ...replayRemarks(pressure, context),
@@ -94,6 +95,21 @@ function slotRemarks({ slots }: Pressure, { name }: ServerContext): string[] {
       const cause = slot.active ? 'its consumer lags' : 'it is inactive';
       const remedy = slot.active ? 'check the consumer' : `start its consumer, or drop it: ${drop}`;
       return `the replication slot ${slot.name} holds ${sizeText(slot.bytes)} of WAL: ${cause}; ${remedy}`;
+    });
+}
+
+/** With hot_standby_feedback, a member's slot keeps the last horizon that it reported. That acts as an open transaction. */
+function absenceRemarks(
+  view: ClusterView,
+  { absentMembers = [] }: Pressure,
+  { age, isOlder }: ServerContext,
+): string[] {
+  return absentMembers
+    .filter(({ since }) => isOlder(since, reportAfter.transaction))
+    .map(({ id, since, transactions }) => {
+      const member = findNode(view, id)?.container ?? `node ${id}`;
+      const held = `holds vacuum back by ${transactions.toLocaleString('en-US')} transactions`;
+      return `${member} has not streamed for ${age(since)}, and its slot ${held}; bring that server back, or remove it from the cluster`;
     });
 }
 

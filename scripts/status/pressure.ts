@@ -37,6 +37,10 @@ const query = `
   ) as wal, (
     select coalesce(json_agg(slots order by bytes desc), '[]') from slots where name not like 'pgraft\\_node\\_%' and not copied
   ) as slots, (
+    select coalesce(json_agg(json_build_object('id', id::int, 'since', inactive_since, 'transactions', held) order by id), '[]')
+      from pg_replication_slots, substring(slot_name from '^pgraft_node_([0-9]+)$') id, greatest(age(xmin), age(catalog_xmin)) held
+     where id is not null and held is not null and inactive_since is not null and not standby
+  ) as "absentMembers", (
     select coalesce(json_agg(json_build_object('gid', gid, 'database', database, 'since', prepared) order by prepared), '[]')
       from pg_prepared_xacts where not standby
   ) as prepared, (

@@ -17,14 +17,15 @@ import { readProtectionView } from './protection.js';
 import { readCluster } from '../access/read.js';
 import { readFailovers } from './recent-failovers.js';
 import { readSettingDifferences } from './setting-differences.js';
-import { readExporters, readPoolers } from './sidecars.js';
+import { poolerProblems, readExporters, readPoolers } from './sidecars.js';
 import { readSlots } from './slots.js';
 import { openDetailReader, type DetailReader } from './unchecked.js';
-import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
+import type { Sql } from '../access/sql.js';
+import { answeringServers, primaryOf, whyBusy, type ClusterView } from '../access/view.js';
 import { readVersionView } from './version.js';
 
-/** Milliseconds for each step. */
-const poolersDeadline = 2_000;
+/** Milliseconds for each step, and for another try while a server is slow: a login at a pooler waits for that. */
+const poolersDeadlines = { usual: 2_000, slow: 30_000 };
 
 /**
  * The view for problemsOf() and the status page.
@@ -33,14 +34,17 @@ const poolersDeadline = 2_000;
  * @throws UserError when the Docker engine does not answer
  */
 export async function readStatus(live: Live): Promise<ClusterView | undefined> {
-  const { prefix, docker, sql } = live;
+  const { prefix, docker } = live;
   const [objects, { holders }] = await readEngines(prefix, docker);
-  const [cluster, poolers] = await Promise.all([
-    readCluster(live, { objects }),
-    readPoolers(docker, objects, poolersDeadline),
+  const [cluster, quickly] = await Promise.all([
+    readCluster(live, { objects, askWorker: true }),
+    readPoolers(docker, objects, poolersDeadlines.usual),
   ]);
   if (cluster === undefined) return undefined;
-  const view = { ...cluster, poolers };
+  const isSlow = cluster.nodes.some(({ postgres }) => postgres.accepting && postgres.slow === true);
+  const asksAgain = isSlow && poolerProblems({ ...cluster, poolers: quickly }).length > 0;
+  const view = { ...cluster, poolers: asksAgain ? await readPoolers(docker, objects, poolersDeadlines.slow) : quickly };
+  const sql = live.sql && sparingBusy(live.sql, view);
   const { read, unchecked } = openDetailReader(problemsOf(view).length === 0);
   const primary = primaryOf(view);
   const [missing, extensions, exporters, lostServers, details] = await Promise.all([
@@ -66,6 +70,19 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
     ...details,
     tls,
     unchecked,
+  };
+}
+
+/** A server that has just been waited for in vain is not waited for with each detail. */
+function sparingBusy(sql: Sql, { nodes }: ClusterView): Sql {
+  return {
+    ...sql,
+    async query(endpoint, ...question) {
+      const node = nodes.find((one) => one.endpoint?.host === endpoint.host && one.endpoint.port === endpoint.port);
+      const why = node && whyBusy(node);
+      if (why !== undefined) throw new Error(why);
+      return sql.query(endpoint, ...question);
+    },
   };
 }
 

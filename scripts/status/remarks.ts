@@ -24,6 +24,7 @@ const notableLag = 16 * 1024 * 1024;
 export function remarksOf(view: ClusterView): string[] {
   return [
     ...uncheckedRemarks(view, problemsOf(view)),
+    ...slowRemarks(view),
     ...versionRemarks(view),
     ...networkRemarks(view),
     ...failoverRemarks(view),
@@ -44,6 +45,11 @@ export function remarksOf(view: ClusterView): string[] {
 /** Whether a lag of so many bytes is worth a remark. */
 export function isNotableLag(bytes: number): boolean {
   return bytes >= notableLag;
+}
+
+function slowRemarks({ nodes }: ClusterView): string[] {
+  const slow = nodes.filter(({ postgres }) => postgres.accepting && postgres.slow === true);
+  return slow.map(({ container }) => `${container} is slow to answer: its machine or its disk may be overloaded`);
 }
 
 function lagRemarks(view: ClusterView): string[] {

@@ -4,6 +4,7 @@ import { tlsLines } from './certificates.js';
 import { failoverSafety, failoverSentence } from './failover.js';
 import { downSince, healthSentence, problemsOf, quorumOf } from './health.js';
 import { plain, sizeText, type Paint } from './format.js';
+import { unaskedLeader } from './machine-advice.js';
 import { machineLines, machinesThatMayFail } from './machines.js';
 import { exporterLine, exportersIn, poolerLines } from './sidecars.js';
 import { protectionLines } from './protection.js';
@@ -12,10 +13,12 @@ import { slotLines } from './slot-lines.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
 import { verificationLines } from './verification-lines.js';
 import {
+  isLeaderUnknown,
   leaderOf,
   newestTerm,
   primaryOf,
   streamOf,
+  whyBusy,
   type ClusterView,
   type NodeView,
   type Promotion,
@@ -61,7 +64,7 @@ export function statusJson(view: ClusterView): string {
     healthy: problems.length === 0,
     problems,
     remarks: remarksOf(view),
-    leader: leaderOf(view)?.id ?? null,
+    leader: shownLeader(view)?.id ?? null,
     primary: primaryOf(view)?.id ?? null,
     term: newestTerm(view),
     promotion: promotionOf(view) ?? null,
@@ -77,7 +80,7 @@ export function statusJson(view: ClusterView): string {
 }
 
 function isDown({ postgres, raft }: NodeView): boolean {
-  return !postgres.accepting || !raft.available;
+  return postgres.accepting ? !raft.available : postgres.busy !== true;
 }
 
 function containerLines({ nodes }: ClusterView, paint: Paint): string[] {
@@ -99,12 +102,19 @@ function postgresLines({ nodes }: ClusterView, paint: Paint): string[] {
     ({ container }) => container,
     (node) => {
       const { postgres, raft } = node;
+      const busy = whyBusy(node);
+      if (busy !== undefined) return paint.notable(`busy (${busyRole(node)}${busy})`);
       if (!postgres.accepting) return paint.bad(whyNotAccepting(node, postgres.problem));
       if (postgres.inRecovery) return paint.good('accepting connections (replica)');
       if (raft.available && raft.writable) return paint.good('accepting connections (primary)');
       return paint.notable('accepting connections (primary, refuses commits)');
     },
   );
+}
+
+function busyRole({ postgres }: NodeView): string {
+  if (!postgres.accepting) return '';
+  return postgres.inRecovery ? 'replica; ' : 'primary; ';
 }
 
 function whyNotAccepting({ docker, entryPoint, unreachable }: NodeView, problem: string): string {
@@ -118,16 +128,24 @@ function whyNotAccepting({ docker, entryPoint, unreachable }: NodeView, problem:
 }
 
 function raftLines({ nodes }: ClusterView, paint: Paint): string[] {
-  return table(nodes, raftLabel, ({ raft }) => {
-    if (!raft.available) return paint.bad('state=unavailable');
+  return table(nodes, raftLabel, (node) => {
+    const { raft } = node;
+    if (!raft.available) return paint.bad(`state=${whyBusy(node) === undefined ? 'unavailable' : 'unknown'}`);
     const colours: Record<string, Paint[keyof Paint]> = { leader: paint.leader, follower: paint.good };
     return (colours[raft.state] ?? paint.notable)(`state=${raft.state}, term=${raft.term}`);
   });
 }
 
 function leaderLine(view: ClusterView, paint: Paint): string {
-  const leader = leaderOf(view);
-  return leader === undefined ? paint.bad('Leader: none') : paint.leader(`Leader: Node ${leader.id}`);
+  const leader = shownLeader(view);
+  if (leader !== undefined) return paint.leader(`Leader: Node ${leader.id}`);
+  return paint.bad(`Leader: ${isLeaderUnknown(view) ? 'not known' : 'none'}`);
+}
+
+/** Of a busy server without HTTP, its followers tell that it leads. */
+function shownLeader(view: ClusterView): NodeView | undefined {
+  const unasked = unaskedLeader(view);
+  return unasked !== undefined && whyBusy(unasked) !== undefined ? unasked : leaderOf(view);
 }
 
 function replicationLines(view: ClusterView, paint: Paint): string[] {
@@ -145,8 +163,11 @@ function replicationLines(view: ClusterView, paint: Paint): string[] {
       const position = `${role}, timeline ${postgres.timeline}, LSN ${postgres.writtenLsn}`;
       if (!postgres.inRecovery) return position;
       const stream = primary === undefined ? undefined : streamOf(primary, node);
+      const source = shownLeader(view);
+      const isBusy = source !== undefined && whyBusy(source) !== undefined;
+      if (isBusy && primary === undefined) return `${position}, ${paint.notable('stream not known')}`;
       if (stream === undefined) return `${position}, ${paint.bad('not streaming')}`;
-      const lag = `lag ${sizeText(stream.replayLagBytes)}`;
+      const lag = `lag ${isBusy ? 'at least ' : ''}${sizeText(stream.replayLagBytes)}`;
       const state = stream.incomplete === true ? 'being completed' : `${stream.state} (${stream.syncState})`;
       return `${position}, ${isNotableLag(stream.replayLagBytes) ? paint.notable(lag) : lag}, ${state}`;
     },
@@ -155,10 +176,11 @@ function replicationLines(view: ClusterView, paint: Paint): string[] {
 
 function failoverLines(view: ClusterView, paint: Paint): string[] {
   const promotion = promotionOf(view);
+  const unknownPromotion = view.nodes.some((node) => whyBusy(node) !== undefined) ? 'not known' : 'none';
   const { safe, reasons, unchecked } = failoverSafety(view);
   const sentence = `Failover safe now: ${failoverSentence(view)}`;
   return [
-    `Last promotion: ${promotion === undefined ? 'none' : promotionText(promotion)}`,
+    `Last promotion: ${promotion === undefined ? unknownPromotion : promotionText(promotion)}`,
     `Commits are confirmed by: ${synchronousSentence(view)}`,
     safe ? paint.good(sentence) : paint.notable(sentence),
     ...reasons.slice(1).map((reason) => paint.notable(`- ${reason}`)),

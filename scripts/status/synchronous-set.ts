@@ -1,6 +1,9 @@
 /** Parses the primary's synchronous_standby_names: the standbys that must confirm a commit. Pure. */
+import { synchronousCount } from '../../cluster/quorum.js';
+import { nodeName } from '../../cluster/topology.js';
 import { nameOfApplication } from '../access/read-node.js';
-import { primaryOf, type ClusterView } from '../access/view.js';
+import { isLeaderUnknown, primaryOf, type ClusterView } from '../access/view.js';
+import { unaskedLeader } from './machine-advice.js';
 
 export interface SynchronousSet {
   /** How many of `standbys` must confirm; 0 when commits do not wait. */
@@ -15,7 +18,12 @@ export interface SynchronousSet {
 export function synchronousSetOf(view: ClusterView): SynchronousSet | undefined {
   const primary = primaryOf(view);
   if (primary?.postgres.accepting !== true || !primary.raft.available) return undefined;
-  return { ...readSynchronousNames(primary.postgres.synchronousNames), inForce: primary.raft.synchronousInForce };
+  const inForce = primary.raft.synchronousInForce;
+  if (primary.postgres.unqueried === undefined)
+    return { ...readSynchronousNames(primary.postgres.synchronousNames), inForce };
+  // what is in force, or is about to be, follows from the members
+  const standbys = view.members.filter(({ id, voter }) => voter && id !== primary.id).map(({ id }) => nodeName(id));
+  return { needed: synchronousCount(standbys.length + 1), standbys, inForce };
 }
 
 /** Parses `ANY 1 ("replica1_0a1b2c3d", "replica2_4e5f6a7b")`, the extension's format. A bare list means FIRST 1. */
@@ -29,6 +37,7 @@ export function readSynchronousNames(setting: string): Omit<SynchronousSet, 'inF
 /** `any 1 of replica1, replica2 (in force)`. */
 export function synchronousSentence(view: ClusterView): string {
   const set = synchronousSetOf(view);
+  if (isLeaderUnknown(view) || unaskedLeader(view) !== undefined) return 'not known, since the leader cannot be asked';
   if (set === undefined) return 'no standby, since no server accepts writes';
   const { needed, standbys, inForce } = set;
   const who = needed === 0 ? 'no other server' : `any ${needed} of ${standbys.join(', ')}`;

@@ -1,29 +1,30 @@
 /** What the status could not read from a server that answers otherwise. Unknown is not absent. */
 import { commandName } from '../../base/commands.mjs';
 import type { OnUnknown } from '../access/sql.js';
-import { findNode, type ClusterView } from '../access/view.js';
+import { findNode, whyBusy, type ClusterView, type NodeView } from '../access/view.js';
 import type { Detail, Unchecked } from '../access/view-details.js';
 
-/** `judged`: what it finds can make the cluster unhealthy. The deadline is in milliseconds, for each server. */
+/** `judged`: what it finds can make the cluster unhealthy. `isProgram`: docker exec reads it, and no query. */
 const details = {
-  pressures: { subject: 'WAL archiving and backlogs', judged: true, deadline: 2_000 },
-  backups: { subject: 'the backups', judged: true, deadline: 2_000 },
-  logicalSlots: { subject: 'the logical slots', judged: true, deadline: 2_000 },
-  protection: { subject: 'data protection', judged: true, deadline: 2_000 },
-  preloadProblems: { subject: 'whether clients can log in', judged: true, deadline: 2_000 },
-  accessProblems: { subject: 'the access rules', judged: true, deadline: 2_000 },
-  verification: { subject: 'the last verification of the data', judged: true, deadline: 5_000 },
-  // a command that connects to each database
-  missing: { subject: 'whether the image has what the data needs', judged: true, deadline: 10_000 },
-  extensions: { subject: 'the extensions', judged: false, deadline: 10_000 },
-  differences: { subject: 'differences of settings', judged: false, deadline: 2_000 },
-  pendingSettings: { subject: 'settings that wait for a restart', judged: false, deadline: 2_000 },
-  version: { subject: 'its version', judged: false, deadline: 2_000 },
-  failovers: { subject: 'recent failovers', judged: false, deadline: 2_000 },
+  pressures: { subject: 'WAL archiving and backlogs', judged: true },
+  backups: { subject: 'the backups', judged: true },
+  logicalSlots: { subject: 'the logical slots', judged: true },
+  protection: { subject: 'data protection', judged: true },
+  preloadProblems: { subject: 'whether clients can log in', judged: true },
+  accessProblems: { subject: 'the access rules', judged: true },
+  verification: { subject: 'the last verification of the data', judged: true },
+  missing: { subject: 'whether the image has what the data needs', judged: true, isProgram: true },
+  extensions: { subject: 'the extensions', judged: false, isProgram: true },
+  differences: { subject: 'differences of settings', judged: false },
+  pendingSettings: { subject: 'settings that wait for a restart', judged: false },
+  version: { subject: 'its version', judged: false },
+  failovers: { subject: 'recent failovers', judged: false },
 } as const;
 
-/** Milliseconds. A busy machine must not make a cluster unhealthy. */
-const secondDeadline = 30_000;
+/** Milliseconds for the first and the second try. A query waits longer by itself if the server is slow. */
+const deadlines = { query: [2_000, 2_000], program: [10_000, 30_000] } as const;
+
+export const busyRemedy = 'end sessions there, or lower the load';
 
 export interface DetailReader {
   readonly read: <T>(detail: Detail, ask: (deadline: number, onUnknown: OnUnknown) => Promise<T>) => Promise<T>;
@@ -32,7 +33,7 @@ export interface DetailReader {
 }
 
 /**
- * Gives a detail a second, longer try while the verdict depends on it. So nobody waits for it during a failover.
+ * Gives a detail a second try while the verdict depends on it. So nobody waits for it during a failover.
  *
  * @param seemsHealthy by what was read before the details
  */
@@ -43,7 +44,8 @@ export function openDetailReader(seemsHealthy: boolean): DetailReader {
       const failures: Unchecked[] = [];
       return { failures, value: await ask(deadline, (id, problem) => failures.push({ detail, id, problem })) };
     };
-    const first = await attempt(details[detail].deadline);
+    const [firstDeadline, secondDeadline] = deadlines['isProgram' in details[detail] ? 'program' : 'query'];
+    const first = await attempt(firstDeadline);
     const decides = seemsHealthy && first.failures.some(isJudged) && !unchecked.some(isJudged);
     const { failures, value } = decides ? await attempt(secondDeadline) : first;
     unchecked.push(...failures);
@@ -59,7 +61,18 @@ export function uncheckedProblems(view: ClusterView): string[] {
 
 /** All that was not checked and is not among `problems`. Pure. */
 export function uncheckedRemarks(view: ClusterView, problems: readonly string[]): string[] {
-  return (view.unchecked ?? []).map((one) => sentenceOf(view, one)).filter((line) => !problems.includes(line));
+  const busy = view.nodes.filter((node) => whyBusy(node) !== undefined).map(({ id }) => id);
+  const rest = (view.unchecked ?? []).filter(({ id }) => !busy.includes(id));
+  return rest.map((one) => sentenceOf(view, one)).filter((line) => !problems.includes(line));
+}
+
+/** The problem of a server that runs but could not be queried, with all that is unknown for that reason. Pure. */
+export function busyProblem({ unchecked = [] }: ClusterView, node: NodeView): string | undefined {
+  const why = whyBusy(node);
+  if (why === undefined) return undefined;
+  const own = unchecked.filter(({ id }) => id === node.id).map(({ detail }) => details[detail].subject);
+  const subjects = node.postgres.accepting ? ['its replay', 'damaged pages', ...new Set(own)] : ['its state'];
+  return `${why}; ${busyRemedy}; could not check ${subjects.join(', ')}`;
 }
 
 function isJudged({ detail }: Unchecked): boolean {

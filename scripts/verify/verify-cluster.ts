@@ -33,9 +33,6 @@ export interface VerifyOptions {
   readonly repairsWal?: boolean;
 }
 
-/** Milliseconds for each query about the cluster's state: the checks keep the servers busy. */
-export const viewDeadline = 10_000;
-
 /** The lock of a runner that has vanished without closing its connection ends by itself. A live one renews it. */
 const lockSettings = { idle_session_timeout: '5min' };
 
@@ -82,7 +79,7 @@ async function inspect({ live, view, inspection, sql, keepLock }: Run, options: 
   };
   const servers = view.nodes.map(({ container }) => container);
   const data = await admitServers(inspection, options);
-  const last = await readVerification(live, view, viewDeadline);
+  const last = await readVerification(live, view);
   const tools = { docker: live.docker, report, keepLock, expectSameTerm };
   const resumption = new Resumption(inspection, { term, servers, data, last }, tools);
   const position = await resumption.begin(sql, fresh);
@@ -105,7 +102,7 @@ async function inspect({ live, view, inspection, sql, keepLock }: Run, options: 
     limits: [...new Set(limits)],
     ...(deploy !== undefined && { deploy }),
   };
-  const result = withOpenFindings(now, (await readVerification(live, after, viewDeadline)) ?? last ?? null, closed);
+  const result = withOpenFindings(now, (await readVerification(live, after)) ?? last ?? null, closed);
   const problem = await saveVerification(live.docker, result);
   if (problem !== undefined) report.note(`warning: ${commandName('status')} will not show this result: ${problem}`);
   await resumption.discard();
@@ -113,7 +110,7 @@ async function inspect({ live, view, inspection, sql, keepLock }: Run, options: 
 }
 
 async function look(live: Live): Promise<ClusterView> {
-  return readExistingCluster({ ...live, deadline: viewDeadline });
+  return readExistingCluster(live);
 }
 
 /** Fits the jobs to the servers' free connections. @returns the identity of each container's data */

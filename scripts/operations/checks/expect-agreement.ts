@@ -20,7 +20,7 @@ import { mayShareWal } from '../../verify/older-images.js';
 import { readVerification } from '../../access/verification-record.js';
 import { disagreementsOf, type Verification } from '../../access/verification.js';
 import { detailLines } from '../../verify/summary.js';
-import { verifyCluster, viewDeadline } from '../../verify/verify-cluster.js';
+import { verifyCluster } from '../../verify/verify-cluster.js';
 import { isServing } from '../members/roll-plan.js';
 
 /** Milliseconds that a comparison may take. It reads all data, and each of its statements has a deadline of its own. */
@@ -40,9 +40,9 @@ export async function expectAgreement(live: Live, report: Report, { declared, re
   if (process.env[skipVariable] === 'true') return;
   const check = async () => {
     const objects = await live.docker.objects(live.prefix);
-    const view = await readExistingCluster({ ...live, deadline: viewDeadline }, { objects });
+    const view = await readExistingCluster(live, { objects });
     if (view.members.length === 1 || (replaced !== undefined && !isServing(view, replaced))) return;
-    const last = await readVerification(live, view, viewDeadline);
+    const last = await readVerification(live, view);
     if (whyCompared(objects.containers, last) === undefined) return;
     const { pid, started } = ownerOfRun();
     const deploy = `${pid} ${started}`;

@@ -2,10 +2,11 @@
 import { UnreachableError } from '../../access/docker-errors.js';
 import type { Docker, Pooler } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
+import { shortDeadline } from '../../access/patience.js';
 import type { NodeView } from '../../access/view.js';
 
-/** Milliseconds. A poll is repeated; a termination is not, and has to fit into a hold. */
-const deadlines = { command: 5_000, poll: 900, termination: 3_000 };
+/** Milliseconds. A termination has to fit into a hold. */
+const deadlines = { command: 5_000, termination: 3_000 };
 
 export interface PoolOnServer {
   /** With `hosts`, the pool has one on each machine. */
@@ -24,7 +25,7 @@ export interface PoolSession {
 
 /** None for a pooler that does not answer: it serves no clients, and must not block a change. */
 export async function readPoolSessions(live: Live, pool: PoolOnServer): Promise<PoolSession[]> {
-  const rows = await ask(live, pool, sessionsQuery, deadlines.poll);
+  const rows = await ask(live, pool, sessionsQuery, { deadline: shortDeadline });
   return rows.map(({ key, who, seconds }) => ({
     key: String(key),
     who: String(who),
@@ -35,7 +36,7 @@ export async function readPoolSessions(live: Live, pool: PoolOnServer): Promise<
 /** Terminates the sessions whose transaction is at least `seconds` old. @returns who they were */
 export async function endPoolTransactions(live: Live, pool: PoolOnServer, seconds: number): Promise<string[]> {
   const text = `select who, pg_terminate_backend(pid) as ended from (${sessionsQuery}) sessions where seconds >= $3`;
-  const rows = await ask(live, pool, text, deadlines.termination, [seconds]);
+  const rows = await ask(live, pool, text, { deadline: deadlines.termination, isFirm: true }, [seconds]);
   return rows.filter(({ ended }) => ended === true).map(({ who }) => String(who));
 }
 
@@ -48,7 +49,7 @@ async function ask(
   { docker, sql }: Live,
   { poolers, node }: PoolOnServer,
   text: string,
-  deadline: number,
+  waiting: { readonly deadline: number; readonly isFirm?: boolean },
   values: number[] = [],
 ) {
   if (sql === undefined || node.endpoint === undefined) return [];
@@ -56,7 +57,7 @@ async function ask(
   const processes = answers.flatMap((answer) => answer.processes);
   const address = answers[0]?.address;
   if (processes.length === 0 && address === undefined) return [];
-  return sql.query(node.endpoint, text, { values: [processes, address ?? null, ...values], deadline });
+  return sql.query(node.endpoint, text, { values: [processes, address ?? null, ...values], ...waiting });
 }
 
 async function backendsOf(

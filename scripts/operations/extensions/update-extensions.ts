@@ -35,7 +35,7 @@ const lockErrors = ['55P03', '40P01'];
 
 /** Call it after the last server has been replaced. @returns whether it changed a database */
 export async function updateExtensions(live: Live, report: Report): Promise<boolean> {
-  const view = await readCluster({ ...live, deadline: deadlines.server }, { askEntryPoint: false });
+  const view = await readCluster(live, { askEntryPoint: false });
   if (view === undefined) return false;
   return updateExtensionsOf(view, {
     survey: async (container) => surveyExtensions(live.docker, container, { deadline: deadlines.survey }),

@@ -18,6 +18,7 @@ import { nestedReport, type Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
 import { problemOf } from '../../status/health.js';
 import type { Live } from '../../access/open.js';
+import { shortDeadline } from '../../access/patience.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
 import { pickNode, primaryOf, type NodeView } from '../../access/view.js';
 import { spareStandby } from '../clients/hold-clients.js';
@@ -29,7 +30,7 @@ import { answeringObjects } from '../../access/docker.js';
 import { readPoolers } from '../../status/sidecars.js';
 import { expectNoShutdown, reboot } from '../machines/reboot.js';
 
-const deadlines = { query: 900, clients: 10_000, caughtUp: 60_000, pooler: 5_000, machine: 900_000 };
+const deadlines = { clients: 10_000, caughtUp: 60_000, pooler: 5_000, machine: 900_000 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;
 
 /** Runs a command on this machine. @returns its exit status */
@@ -312,7 +313,7 @@ class Maintenance {
   async #ask({ endpoint, container }: NodeView, text: string, values: readonly unknown[] = []) {
     const { sql } = this.live;
     if (sql === undefined || endpoint === undefined) throw new UserError(`${container} cannot be asked; ${fix}`);
-    return unlessAborted(this.#cancellation.end, sql.query(endpoint, text, { values, deadline: deadlines.query }));
+    return unlessAborted(this.#cancellation.end, sql.query(endpoint, text, { values, deadline: shortDeadline }));
   }
 }
 

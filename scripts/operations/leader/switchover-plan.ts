@@ -5,7 +5,8 @@ import { UserError } from '../../lib/errors.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { sizeText } from '../../status/format.js';
 import { problemOf, quorumOf, votersOf } from '../../status/health.js';
-import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { busyRemedy } from '../../status/unchecked.js';
+import { findNode, primaryOf, streamOf, whyBusy, type ClusterView, type NodeView } from '../../access/view.js';
 import { wayToThree } from './three-servers.js';
 
 /** The maximum lag of a candidate in bytes; equals PGRAFT_MOST_TRANSFER_LAG of the extension. */
@@ -45,7 +46,10 @@ export function planSwitchover(
   }
   const from = primaryOf(view);
   if (from === undefined) throw new UserError(`${noPrimaryText(view)}; ${unchanged}`);
-  const obstacle = pauseObstacle(from) ?? (to === undefined ? whyNoCandidate(view, from) : obstacleOf(view, from, to));
+  const obstacle =
+    busyObstacle(from) ??
+    pauseObstacle(from) ??
+    (to === undefined ? whyNoCandidate(view, from) : obstacleOf(view, from, to));
   const shortage = majorityObstacle(view, from);
   const reason = obstacle ?? (withBareMajority ? undefined : shortage);
   if (reason !== undefined) throw new UserError(`${reason}; ${unchanged}`);
@@ -66,9 +70,16 @@ function serversExcept({ nodes }: ClusterView, { id }: NodeView): NodeView[] {
 function noPrimaryText(view: ClusterView): string {
   const { up, needed } = quorumOf(view);
   const reason = whyNoPrimary(view);
+  if (view.nodes.some((node) => !node.raft.available && whyBusy(node) !== undefined)) return reason;
   return up < needed
     ? `no majority: ${reason}`
     : `no server accepts writes, so a switchover is not possible: ${reason}`;
+}
+
+/** A switchover is asked for in a session on the primary. */
+function busyObstacle(primary: NodeView): string | undefined {
+  const why = whyBusy(primary);
+  return why && `${primary.container} is the primary, and cannot be asked to switch over: ${why}; ${busyRemedy}`;
 }
 
 function pauseObstacle({ raft }: NodeView): string | undefined {

@@ -8,8 +8,9 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { answeringObjects, type ClusterObjects } from '../../access/docker.js';
 import { problemOf } from '../../status/health.js';
 import type { Live } from '../../access/open.js';
+import { shortDeadline } from '../../access/patience.js';
 import { notYetIn } from '../../status/outlook.js';
-import { pickNode, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { pickNode, primaryOf, whyBusy, type ClusterView, type NodeView } from '../../access/view.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
 import { readSynchronousNames } from '../../status/synchronous-set.js';
 import { withClientsHeld, type HoldOptions } from '../clients/hold-clients.js';
@@ -19,9 +20,9 @@ import { planSwitchover, type PlanOptions, type SwitchoverPlan } from './switcho
 // a copy takes as long as the data is large
 const deadlines = {
   call: 30_000,
-  query: 900,
   checkpoint: 120_000,
-  writable: 30_000,
+  // it may wait for the old primary's restart, and each step of an election for a slow disk
+  writable: 120_000,
   streaming: 120_000,
   copied: 3_600_000,
 };
@@ -95,7 +96,7 @@ class Run {
     options: PlanOptions,
     progress: (line: string) => void,
   ): Promise<SwitchoverPlan> {
-    const view = await readExistingCluster(this.live);
+    const view = await readExistingCluster(this.live, { askWorker: true });
     if (this.live.sql === undefined) {
       throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
     }
@@ -199,7 +200,7 @@ class Run {
   /** The server's error, any session that is changing the cluster, and the current primary. */
   async #refusal(from: NodeView, error: unknown): Promise<string> {
     const hint = error instanceof Error && 'hint' in error && typeof error.hint === 'string' ? ` ${error.hint}` : '';
-    const view = await readExistingCluster(this.live);
+    const view = await readExistingCluster(this.live, { askWorker: true });
     const others = codeOf(error) === busy ? await this.#concurrentChanges(view) : [];
     const who = others.length === 0 ? '' : ` (${others.join('; ')})`;
     const leads = primaryOf(view);
@@ -212,9 +213,10 @@ class Run {
 
   async #concurrentChanges({ nodes }: ClusterView): Promise<string[]> {
     const { sql } = this.live;
-    const asked = nodes.map(async ({ endpoint, container }) => {
-      if (sql === undefined || endpoint === undefined) return [];
-      const rows = await sql.query(endpoint, changersQuery, { deadline: deadlines.query }).catch(() => []);
+    const asked = nodes.map(async (node) => {
+      const { endpoint, container } = node;
+      if (sql === undefined || endpoint === undefined || whyBusy(node) !== undefined) return [];
+      const rows = await sql.query(endpoint, changersQuery, { deadline: shortDeadline }).catch(() => []);
       return rows.map(({ who, pid }) => `asked for by ${String(who)}, process ${String(pid)} on ${container}`);
     });
     return (await Promise.all(asked)).flat();
@@ -227,19 +229,23 @@ class Run {
    * @returns the new primary; undefined when it is the old one, promoted again
    */
   async #writable(
-    { from, to: wanted, others, needsOldPrimary }: SwitchoverPlan,
+    { from, to: wanted, others }: SwitchoverPlan,
     former: number,
     progress: (line: string) => void,
   ): Promise<NodeView | undefined> {
     const look = async () => {
-      const [again = 0, ...terms] = await Promise.all([from, ...others].map(async (node) => this.#promotion(node)));
-      const writer = others.find((_, index) => terms[index] !== undefined);
+      const again = this.#promotion(from);
+      const writing = others.map(async (node) => {
+        if ((await this.#promotion(node)) === undefined) throw new Error(`${node.container} does not write`);
+        return node;
+      });
+      // the answer of a slow or full bystander is not waited for
+      const writer = await Promise.any(writing).catch(() => undefined);
       if (writer !== undefined) return found(writer);
-      return again > former ? found(undefined) : notYet(`no server but ${from.container} does`);
+      return ((await again) ?? 0) > former ? found(undefined) : notYet(`no server but ${from.container} does`);
     };
     const { clock } = this.#stoppable;
-    const deadline = needsOldPrimary ? deadlines.streaming : deadlines.writable;
-    const waiting = { deadline, every: pollInterval, fix, clock, progress };
+    const waiting = { deadline: deadlines.writable, every: pollInterval, fix, clock, progress };
     const writer = await waitUntil('another server to accept writes', look, waiting);
     if (writer === undefined || wanted === undefined || wanted.id === writer.id) return writer;
     throw new UserError(`${writer.container} accepts writes now, and not ${wanted.container}; ${fix}`);
@@ -249,7 +255,7 @@ class Run {
   async #promotion({ endpoint }: NodeView): Promise<number | undefined> {
     const { sql } = this.live;
     if (sql === undefined || endpoint === undefined) return undefined;
-    const [row] = await sql.query(endpoint, promotionQuery, { deadline: deadlines.query }).catch(() => []);
+    const [row] = await sql.query(endpoint, promotionQuery, { deadline: shortDeadline }).catch(() => []);
     if (row?.['writable'] !== true) return undefined;
     const confirmed = Number(row['confirming']) >= readSynchronousNames(String(row['synchronous_names'])).needed;
     return confirmed ? Number(row['promotion_term'] ?? 0) : undefined;
@@ -298,7 +304,7 @@ function isCopying({ nodes }: ClusterView, id: number): boolean {
 }
 
 async function describeState(live: Live, { from }: SwitchoverPlan): Promise<string> {
-  const view = await readExistingCluster(live);
+  const view = await readExistingCluster(live, { askWorker: true });
   const primary = primaryOf(view);
   if (primary?.id === from.id)
     return `${from.container} is still the primary; ${commandName('status')} tells whether it stays so`;

@@ -27,8 +27,8 @@ const judged = [
 ];
 
 interface Trouble {
-  /** The primary needs so many milliseconds for the queries that contain one of `parts`. */
-  readonly slow?: { readonly parts: readonly string[]; readonly needs: number };
+  /** The primary fails so many of the queries that contain one of `parts`. */
+  readonly slow?: { readonly parts: readonly string[]; readonly failures: number };
   readonly rows?: typeof answers;
   readonly exec?: (deadline: number) => DockerOutcome;
 }
@@ -37,7 +37,7 @@ async function statusWith({ slow, rows, exec = () => ok() }: Trouble = {}) {
   const waits: number[] = [];
   const sql: Sql = {
     query: async ({ port }, text, { deadline }) => {
-      if (port === 5432 && slow?.parts.some((part) => text.includes(part)) === true && deadline < slow.needs) {
+      if (port === 5432 && slow?.parts.some((part) => text.includes(part)) === true && waits.length < slow.failures) {
         waits.push(deadline);
         return Promise.reject(new Error('timed out'));
       }
@@ -55,7 +55,7 @@ async function statusWith({ slow, rows, exec = () => ok() }: Trouble = {}) {
   return { problems: problemsOf(view), remarks: remarksOf(view), waits };
 }
 
-const never = (...parts: string[]) => ({ slow: { parts, needs: Infinity } });
+const never = (...parts: string[]) => ({ slow: { parts, failures: Infinity } });
 const unchecked = (text: string): unknown => expect.stringContaining(`pgraft-primary: could not check ${text}`);
 
 beforeEach(() => {
@@ -74,14 +74,14 @@ describe('the status', () => {
     });
   });
 
-  it.each(judged)('waits for %s on a busy machine', async (_, part) => {
-    const status = await statusWith({ slow: { parts: [part], needs: 20_000 } });
+  it.each(judged)('asks again for %s', async (_, part) => {
+    const status = await statusWith({ slow: { parts: [part], failures: 1 } });
     expect(status).toMatchObject({ problems: [], remarks: [] });
   });
 
   it('reports what the second try finds', async () => {
     const rows = { has_gaps: [{ wanted: true, failure: 'the store is full' }] };
-    const { problems } = await statusWith({ slow: { parts: ['has_gaps'], needs: 20_000 }, rows });
+    const { problems } = await statusWith({ slow: { parts: ['has_gaps'], failures: 1 }, rows });
     expect(problems).toContain('backups are failing: the store is full');
   });
 
@@ -113,9 +113,10 @@ describe('the status', () => {
     expect(await statusWith(never(part))).toEqual({ problems: [], remarks: [unchecked(subject)], waits: [2_000] });
   });
 
-  it('waits long only once for a server that has begun to hang', async () => {
+  it('asks again only once of a server that has begun to hang', async () => {
     const { waits, problems } = await statusWith(never(''));
-    expect(waits.filter((wait) => wait > 5_000)).toHaveLength(1);
+    // nine details are queried
+    expect(waits).toHaveLength(9 + 1);
     expect(problems).toHaveLength(judged.length);
   });
 
