@@ -86,8 +86,8 @@ export class FaultServer {
   ) {}
 
   static declare(place: Place, id: number, port: number, given: FaultClusterOptions): FaultServer {
-    const { raftDisk, settings } = given;
-    const options = [...commonOptions(place, id, given), '--publish', `127.0.0.1:${port}:5432`];
+    const { raftDisk, settings, dockerOptions = [] } = given;
+    const options = [...commonOptions(place, id, given), ...dockerOptions, '--publish', `127.0.0.1:${port}:5432`];
     const raftVolume = raftDisk === undefined ? undefined : `${place.prefix}-${nodeName(id)}-raft`;
     options.push(...mountOf(raftVolume), '--volume', `${backupsVolume(place.prefix)}:/var/lib/pgbackrest`);
     return new FaultServer(
@@ -213,9 +213,11 @@ export interface FaultClusterOptions extends Disks {
   readonly logicalReplication?: boolean | undefined;
   /** Likewise. @default - no limit */
   readonly maxCopyRate?: number | undefined;
+  /** More options of `docker run`. @default - none */
+  readonly dockerOptions?: readonly string[];
 }
 
-export interface HostedOptions extends Omit<FaultClusterOptions, keyof Disks> {
+export interface HostedOptions extends Omit<FaultClusterOptions, keyof Disks | 'dockerOptions'> {
   /** What `pgraft-node tls` reads. Undefined for plaintext, which no deploy makes: it is for comparisons. */
   readonly tls: string | undefined;
 }
@@ -357,7 +359,7 @@ export class FaultCluster {
     }
     const [first, ...standbys] = nodes;
     first?.exec(['pgraft-node', 'initialize']);
-    await first?.reaches({ phase: 'running' }, 60_000);
+    await first?.reaches({ phase: 'running' }, 180_000);
     for (const standby of standbys) standby.exec(['pgraft-node', 'clone', first?.address ?? '', '5432']);
   }
 }

@@ -98,6 +98,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: inside('faults', 'archive-backlog archive-faults archive-promotions cut-record damaged-wal stalls way-back'),
   },
   disk: { long: ['faults/disk'] },
+  overload: { long: ['faults/overload'] },
   hangs: { long: ['faults/hung-processes'] },
   hosts: { long: inside('hosts', 'encryption move operate restore-database returned rig roles upgrade') },
   company: { long: ['hosts/company'] },
