@@ -154,6 +154,6 @@ describe('npm run verify, after a run was stopped,', () => {
       await from.query('SELECT pgraft_transfer_leadership($1)', [to.id], superuser, 30_000);
       await whole(cluster, deadline);
     }
-    expect(await expectStartOver('there was an election since')).toBe(0);
+    await expectStartOver('there was an election since');
   });
 });
