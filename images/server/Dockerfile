@@ -2,21 +2,31 @@
 # BuildKit. Layers that change least come first, so a change to the entry point compiles nothing.
 #
 # Debian's packages are not pinned: a stable release updates them only for security and serious bugs, and drops the
-# previous version. POSTGRES_RELEASE is the minimum PostgreSQL release. Changing it rebuilds both package layers.
+# previous version. POSTGRES_RELEASE is the minimum PostgreSQL release. Changing it rebuilds both package layers. Edit
+# both or neither: the extension refuses a server from the cache that is older than its headers.
+#
+# The options of apt spare it the translations, and a sync for each file. Only Docker Hub's base image has them.
 ARG BASE=debian:trixie-slim
 
 FROM ${BASE} AS compilers
 ARG POSTGRES_RELEASE=
-RUN apt-get update \
- && apt-get install -y --no-install-recommends \
-      gcc libc6-dev libkrb5-dev libraft-dev libssl-dev libuv1-dev locales make pkg-config postgresql-server-dev-17 \
- && rm -rf /var/lib/apt/lists/*
+# PostgreSQL's headers, pg_config and PGXS are only unpacked. Installed, they would bring 850 MB of Clang and LLVM, for
+# bitcode that is never made.
+RUN apt-get -o Acquire::Languages=none update \
+ && apt-get -o DPkg::Options::=--force-unsafe-io install -y --no-install-recommends \
+      gcc libc6-dev libkrb5-dev libpq-dev libraft-dev libssl-dev libuv1-dev locales make pkg-config \
+ && cd /tmp \
+ && apt-get download postgresql-client-17 postgresql-server-dev-17 \
+ && for package in *.deb; do dpkg-deb --extract "$package" / || exit; done \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb *.deb
+ENV PATH=/usr/lib/postgresql/17/bin:$PATH
 # One archive holding both locales is 20 times smaller than the package that makes them.
 RUN localedef -i en_US -f UTF-8 en_US.UTF-8
 
 FROM compilers AS build
 COPY pgraft /src/pgraft
-RUN make -C /src/pgraft with_llvm=no \
+# At most eight compilers, because a build beside a server has 2 GB of memory.
+RUN make -C /src/pgraft -j"$(($(nproc) < 8 ? $(nproc) : 8))" with_llvm=no \
  && make -C /src/pgraft with_llvm=no DESTDIR=/out install
 # The classic builder leaves this stage behind as an image (scripts/operations/machines/old-images.ts).
 LABEL pgraft.stage="server"
@@ -37,8 +47,8 @@ RUN printf 'path-exclude=%s\n' \
  && useradd --system --uid 999 --gid postgres --home-dir /var/lib/postgresql --shell /bin/bash postgres \
  && mkdir -p /etc/postgresql-common \
  && echo 'create_main_cluster = false' > /etc/postgresql-common/createcluster.conf \
- && apt-get update \
- && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
+ && apt-get -o Acquire::Languages=none update \
+ && DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Options::=--force-unsafe-io install -y --no-install-recommends \
       ca-certificates libraft0 libuv1t64 pgbackrest postgresql-17 tini tzdata-legacy \
  && installed=$(dpkg-query --show --showformat='${Version}' postgresql-17) \
  && { dpkg --compare-versions "$installed" ge "${POSTGRES_RELEASE:-0}" \

@@ -2,6 +2,8 @@
 # and for the sanitized server (../../sanitized). Its context is the image's.
 ARG COMPILERS
 FROM ${COMPILERS}
+# for the tests' own commands
+RUN apt-get update && apt-get install -y --no-install-recommends perl procps && rm -rf /var/lib/apt/lists/*
 COPY pgraft /images/server/pgraft
 # With instrumentation, PG_TRY() causes false -Wclobbered warnings.
 RUN make --silent -C /images/server/pgraft -j"$(nproc)" with_llvm=no DESTDIR=/out install \
