@@ -30,13 +30,16 @@ const runner = String.raw`
     my ($open, @texts) = ('', '', '');
     my @pipes = ($from_out, $from_err);
     vec($open, fileno $_, 1) = 1 for @pipes;
+    my $ended = 0;
     while ($open =~ /[^\0]/) {
-      select(my $ready = $open, undef, undef, undef) > 0 or next;
+      # a child of the command may keep the pipes open; 1 is WNOHANG
+      $ended ||= waitpid $pid, 1;
+      select(my $ready = $open, undef, undef, $ended ? 0 : 0.2) > 0 or $ended ? last : next;
       for (grep { vec($ready, fileno $pipes[$_], 1) } 0, 1) {
         sysread($pipes[$_], $texts[$_], 65536, length $texts[$_]) or vec($open, fileno $pipes[$_], 1) = 0;
       }
     }
-    waitpid $pid, 0;
+    $ended or waitpid $pid, 0;
     my $status = $? & 127 ? 128 + ($? & 127) : $? >> 8;
     $writer && kill(KILL => $writer) && waitpid $writer, 0;
     print pack 'N/a*', pack '(N/a*)*', $status, @texts;

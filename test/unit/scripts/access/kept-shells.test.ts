@@ -75,6 +75,11 @@ describe('commands in a kept shell', () => {
     expect(read.stdout).toBe('through\n');
   });
 
+  it('do not wait for what they leave running', async () => {
+    expect(await sh('mkfifo pipe; cat pipe & echo left')).toMatchObject({ ok: true, stdout: 'left\n' });
+    expect(await sh(': >pipe')).toMatchObject({ ok: true });
+  });
+
   it('end at their deadline, and their late answer goes to no other', async () => {
     await sh('mkfifo pipe');
     expect(await sh('cat pipe', { deadline: 200 })).toMatchObject({ ok: false, timedOut: true });
