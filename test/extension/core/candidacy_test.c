@@ -47,3 +47,9 @@ TEST(the_next_candidacy_begins_again)
 	pgraft_candidacy_tick(&c, true, STOOD + 61 * TIMEOUT);
 	CHECK_INT(pgraft_candidacy_timeout(&c, TIMEOUT, STOOD + 61 * TIMEOUT), TIMEOUT / 4);
 }
+
+TEST(only_a_slow_disk_lengthens_an_election)
+{
+	CHECK_INT(pgraft_time_to_elect(TIMEOUT / 4, 20), TIMEOUT / 4);
+	CHECK_INT(pgraft_time_to_elect(TIMEOUT / 4, 500), 3000);
+}

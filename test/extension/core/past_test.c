@@ -150,6 +150,7 @@ TEST(the_messages_arrive_whole_or_not_at_all)
 		{.type = PGRAFT_PEER_LINEAGE, .u.lineage = recovered_twice()},
 		{.type = PGRAFT_PEER_RECALL, .u.marked = {OLD, {1, 2, 3, 4, 5}}},
 		{.type = PGRAFT_PEER_MARK, .u.marked = {OLD, {1, 2, 3, 4, 5}}},
+		{.type = PGRAFT_PEER_ABSENT, .term = 7},
 	};
 	PgraftPeerMessage received;
 
@@ -164,4 +165,5 @@ TEST(the_messages_arrive_whole_or_not_at_all)
 	}
 	CHECK_INT(encode(&(PgraftPeerMessage){.type = PGRAFT_PEER_LINEAGE}), 0);
 	CHECK_INT(encode(&(PgraftPeerMessage){.type = PGRAFT_PEER_RECALL}), 0);
+	CHECK_INT(encode(&(PgraftPeerMessage){.type = PGRAFT_PEER_ABSENT}), 0);
 }

@@ -31,6 +31,17 @@ TEST(R25_a_promotion_that_makes_no_progress_gives_up_for_another_server)
 	CHECK_DECISION(stalled(awaiting_promotion(), PATIENCE_MS), PGRAFT_GIVE_UP, 1, 2);
 }
 
+TEST(R25_a_slow_disk_gets_the_time_for_its_syncs_and_no_more)
+{
+	PgraftView view = awaiting_promotion();
+
+	view.sync_ms = 500;
+	CHECK_DECISION(stalled(view, 19999), PGRAFT_AWAIT_PROMOTION, 2, 2);
+	CHECK_DECISION(stalled(view, 20000), PGRAFT_GIVE_UP, 1, 2);
+	view.sync_ms = 50;
+	CHECK_DECISION(stalled(view, PATIENCE_MS), PGRAFT_GIVE_UP, 1, 2);
+}
+
 TEST(R25_whatever_step_a_leader_is_stuck_in_it_gives_up)
 {
 	PgraftView view;

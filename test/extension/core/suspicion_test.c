@@ -275,3 +275,29 @@ TEST(the_time_between_two_leaders_is_no_silence)
 	pgraft_silence_hear(&silence, LEADER + 1, TERM + 2, 5040);
 	CHECK_INT(silence.longest_ms, 40);
 }
+
+TEST(silence_is_suspected_when_the_lease_has_ended_and_only_once)
+{
+	PgraftSuspicion s = {0};
+	PgraftSilence silence = {0};
+
+	pgraft_silence_hear(&silence, LEADER, TERM, CLOSED);
+	CHECK_INT(pgraft_suspicion_raise_by_silence(&s, &silence, LEADER, TERM, 1000, CLOSED + 999), PGRAFT_UNDECIDED);
+	CHECK_INT(pgraft_suspicion_raise_by_silence(&s, &silence, LEADER, TERM + 1, 1000, CLOSED + 1000), PGRAFT_UNDECIDED);
+	CHECK_INT(pgraft_suspicion_raise_by_silence(&s, &silence, LEADER, TERM, 1000, CLOSED + 1000), PGRAFT_PROBE);
+	s = (PgraftSuspicion){0};
+	CHECK_INT(pgraft_suspicion_raise_by_silence(&s, &silence, LEADER, TERM, 1000, CLOSED + 1010), PGRAFT_UNDECIDED);
+	pgraft_silence_hear(&silence, LEADER, TERM, CLOSED + 2000);
+	CHECK_INT(pgraft_suspicion_raise_by_silence(&s, &silence, LEADER, TERM, 1000, CLOSED + 3000), PGRAFT_PROBE);
+}
+
+TEST(a_silent_leader_is_dead_only_if_its_machine_does_not_accept)
+{
+	const PgraftSuspicion silent = {.leader = LEADER, .term = TERM, .since_ms = CLOSED, .by_silence = true};
+	PgraftSuspicion s = silent;
+
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_ACCEPTED, CLOSED + 1), PGRAFT_UNDECIDED);
+	CHECK_INT(pgraft_suspicion_timeout(&s, 0, false, CLOSED + 500), 0);
+	s = silent;
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_TIMED_OUT, CLOSED + 100), PGRAFT_DEAD);
+}

@@ -142,17 +142,32 @@ describe('three members, of which one leads', () => {
     }
   });
 
-  it('one that neither accepts nor refuses is taken for dead soon', async () => {
+  /** The leader then neither accepts nor refuses a connection, like a machine that is cut off. */
+  const silenceLeader = () => {
     group.signal('STOP', [leader]);
     // until one more is not accepted, which they wait for
     const fill = `use IO::Socket::INET; for (0 .. ${backlog}) {
       push @kept, IO::Socket::INET->new(PeerAddr => "127.0.0.1:${7000 + leader.id}", Timeout => 0.2) }
       exit if fork; close $_ for (*STDIN, *STDOUT, *STDERR); sleep 3`;
     group.run(`perl -e '${fill}'`);
+  };
+
+  it('one that neither accepts nor refuses is taken for dead soon', async () => {
+    silenceLeader();
     for (const follower of followers) follower.tell(`cut ${leader.id}`);
     await succeeded(atOnce);
     for (const { said } of followers)
       expect(said.join('\n')).toMatch(/is taken for dead: no answer \(\d{2,3} ms after its link was closed\)/);
+  });
+
+  it('and when its lease has ended, if no connection to it closes', async () => {
+    const { lease } = await leader.status();
+    silenceLeader();
+    const { value } = await anotherLeader(4 * electionTimeout);
+    expect(value.now).toBeGreaterThan(lease);
+    expect(followers.flatMap(({ said }) => said).join('\n')).toMatch(
+      /is taken for dead: no answer \(\d+ ms after its lease ended\)/,
+    );
   });
 
   describe('and the WAL that its followers receive ends', () => {

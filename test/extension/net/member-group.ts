@@ -19,6 +19,10 @@ export interface MemberStatus {
   readonly now: number;
   readonly lease: number;
   readonly published: number;
+  /** Until then an absent voter explains the lack of a lease. */
+  readonly awaited: number;
+  /** Milliseconds that a sync of its disk takes. */
+  readonly sync: number;
   readonly errors: number;
   readonly heartbeat: { readonly term: number; readonly promotion: number; readonly flush: number };
   readonly peers: readonly {

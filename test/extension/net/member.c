@@ -11,10 +11,12 @@
  *	  retire					serve it no more, so that the leader makes no automatic repairs
  *	  add, standby, voter, remove <id>
  *								leader: change libraft's configuration, as bare as it is
+ *	  transfer <id>				leader: transfer leadership
  *	  meet, forget <id>
  *	  invite <id> <index> <incarnation>
  *	  dismiss <id> <index> <group id>
  *								a notice of removal, whether or not it is true
+ *	  move						announce that another process takes this one's place, and end
  *	  cut <id>					end the peer connections with it, at this end, while both live
  *	  misjudge <id>				take it, the leader, for dead
  *	  keys <letter> [letter]	prove and accept the key, or two, of these letters from now on
@@ -240,6 +242,7 @@ print_status(void)
 			   (unsigned long long) status.heartbeat.progress[i].match_index,
 			   (long long) status.heartbeat.progress[i].lag_bytes);
 	printf("],");
+	printf("\"awaited\":%lld,\"sync\":%u,", (long long) status.awaited_until_ms, status.sync_ms);
 	print_detection();
 	print_connections();
 	print_log();
@@ -334,6 +337,8 @@ deal_with(const char *what, int32_t node_id)
 		shut(pgraft_peers.to[node_id].stream);
 		shut(pgraft_peers.from[node_id].stream);
 	}
+	else if (strcmp(what, "transfer") == 0)
+		pgraft_consensus_transfer(node_id);
 	else if (submit_change(what, node_id) != 0)
 		log_line(raft_errmsg(pgraft_raft()));
 }
@@ -373,6 +378,14 @@ use_links(const char *word)
 }
 
 static void
+move(void)
+{
+	pgraft_consensus_announce_absence();
+	pgraft_consensus_flush();
+	_exit(0);
+}
+
+static void
 obey(const char *command)
 {
 	unsigned long long term;
@@ -388,6 +401,8 @@ obey(const char *command)
 		propose(PGRAFT_ENTRY_INTENT, status.term, PGRAFT_ENTRY_INTENT);
 	else if (strcmp(command, "stream ended") == 0)
 		pgraft_consensus_stream_ended();
+	else if (strcmp(command, "move") == 0)
+		move();
 	else if (strcmp(command, "retire") == 0)
 		serving_term = 0;
 	else if (strncmp(command, "keys ", 5) == 0)

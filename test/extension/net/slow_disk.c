@@ -1,14 +1,17 @@
 /*
  * slow_disk.c
  *	  Overrides uv_queue_work(): if DISK_IS_SLOW is set, libraft's file operations begin and end up to 20 ms late.
+ *	  Overrides fdatasync() too, which takes half a second while the file /tmp/slow-syncs exists.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 #include <uv.h>
 
 #define LONGEST_DELAY_US 20011
+#define SLOW_SYNC_US	 500000
 
 typedef int (*Queue)(uv_loop_t *, uv_work_t *, uv_work_cb, uv_after_work_cb);
 
@@ -37,6 +40,14 @@ finish(uv_work_t *queued, int status)
 
 	slow->done(slow->req, status);
 	free(slow);
+}
+
+int
+fdatasync(int fd)
+{
+	if (access("/tmp/slow-syncs", F_OK) == 0)
+		usleep(SLOW_SYNC_US);
+	return (int) syscall(SYS_fdatasync, fd);
 }
 
 int

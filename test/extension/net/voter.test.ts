@@ -150,6 +150,15 @@ describe('pgraft-voter', () => {
     await group.member(id).shows('a leader', ({ quorum }) => quorum);
   });
 
+  it('R41: tells the leader that its vote will be back', async () => {
+    const first = await otherLeader();
+    await takePlace();
+    await first.shows('its report', ({ peers }) => peers.some((peer) => peer.id === id && peer.report.end === 0x4000));
+    const { now } = await first.status();
+    group.run('pkill -x pgraft-voter');
+    await first.shows('that it waits', ({ awaited }) => awaited > now + 2 * electionTimeout);
+  });
+
   it('is one at a time: a second one waits for the end of the first', async () => {
     await otherLeader();
     await takePlace();

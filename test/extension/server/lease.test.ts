@@ -1,5 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { happensWithin } from '../../support/eventually.js';
+import { secrets } from '../../support/node-container.js';
+import { queryOnce } from '../../support/query.js';
 import { RecordedSession } from './recorded-session.js';
 import { ServerGroup } from './server-group.js';
 
@@ -26,6 +28,19 @@ describe('a primary, here the only server, whose consensus worker is suspended',
   });
   beforeEach(() => {
     group.showLogsOnFailure();
+  });
+
+  it('R15: the session of an application yields the processor to that worker, and that of a command does not', async () => {
+    const niceness = "SELECT split_part(split_part(pg_read_file($1, 0, 1000), ') ', 2), ' ', 17)::int AS nice";
+    const nicenessIn = async (database: string, pid = 'self') => {
+      const login = { user: 'postgres', password: secrets.superuser_password, database };
+      const endpoint = { host: '127.0.0.1', port: server().ports.postgres };
+      const [row] = await queryOnce<{ nice: number }>(endpoint, login, niceness, [`/proc/${pid}/stat`], 10_000);
+      return row?.nice ?? NaN;
+    };
+    const ofWorker = await nicenessIn('postgres', worker);
+    expect(await nicenessIn('postgres')).toBe(ofWorker);
+    expect(await nicenessIn('app')).toBeGreaterThan(ofWorker);
   });
 
   it('R15: refuses commits when its lease has run out, also in a session that waits for no standby', async () => {

@@ -7,6 +7,7 @@
  *			u8 n_progress, n_progress times (u8 node_id, u64 match_index, i64 heard_ms, i64 lag_bytes)
  *	 ACK	u64 term of the report; unless that is 0: u64 end_lsn, u8 flags, u8 n_entries,
  *			n_entries times a promotion (bytes.h)
+ *	 ABSENT	nothing
  *	 and the others as in peer_membership.c, peer_rows.c and peer_past.c
  *
  * PRESENT has last_type in the place of sent_at_ms.  Every version accepts any such value there, and the first ignore it.
@@ -72,6 +73,8 @@ in_range(const PgraftPeerMessage *message)
 		case PGRAFT_PEER_RECALL:
 		case PGRAFT_PEER_LINEAGE:
 			return message->seq == 0 && pgraft_peer_past_in_range(message);
+		case PGRAFT_PEER_ABSENT:
+			return message->term > 0 && message->seq == 0;
 	}
 	return false;
 }
@@ -142,7 +145,7 @@ pgraft_peer_message_encode(const PgraftPeerMessage *message, uint8_t *buf, size_
 		pgraft_put_peer_rows(&w, &message->u.rows);
 	else if (is_of_the_past(message->type))
 		pgraft_put_peer_past(&w, message);
-	else
+	else if (message->type != PGRAFT_PEER_ABSENT)
 		pgraft_put_peer_membership(&w, message);
 	if (w.failed)
 		return 0;
@@ -226,7 +229,7 @@ pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPeerMessage *m
 		pgraft_get_peer_rows(&r, &message->u.rows);
 	else if (is_of_the_past(message->type))
 		pgraft_get_peer_past(&r, message);
-	else
+	else if (message->type != PGRAFT_PEER_ABSENT)
 		pgraft_get_peer_membership(&r, message);
 	if (r.failed)
 		return decode_error(why, "the message is cut off or a value in it does not fit");

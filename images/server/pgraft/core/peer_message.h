@@ -33,10 +33,11 @@ typedef enum PgraftPeerMessageType
 	PGRAFT_PEER_ROWS = 8,	   /* to every member: whom the sender reaches, and what it knows of the others */
 	PGRAFT_PEER_MARK = 9,	   /* after a RECALL that the sender's disk bears out: its newest mark */
 	PGRAFT_PEER_RECALL = 10,   /* the reply to a PRESENT of the same group: the newest mark heard of its sender */
-	PGRAFT_PEER_LINEAGE = 11   /* the reply to a PRESENT of a recovered group, or of one that it replaced */
+	PGRAFT_PEER_LINEAGE = 11,  /* the reply to a PRESENT of a recovered group, or of one that it replaced */
+	PGRAFT_PEER_ABSENT = 12	   /* to every member, as a process's last message: another one will take its place */
 } PgraftPeerMessageType;
 
-#define PGRAFT_PEER_LAST_TYPE PGRAFT_PEER_LINEAGE
+#define PGRAFT_PEER_LAST_TYPE PGRAFT_PEER_ABSENT
 
 /* A summary of a server's Raft state.  Sent on connecting, on every change, and every second. */
 typedef struct PgraftPresence
@@ -68,7 +69,7 @@ typedef struct PgraftGroupMark
 typedef struct PgraftPeerMessage
 {
 	PgraftPeerMessageType type;
-	uint64_t term;		/* the sender's term; > 0 in HEARTBEAT and ACK */
+	uint64_t term;		/* the sender's term; > 0 in HEARTBEAT, ACK and ABSENT */
 	uint64_t seq;		/* HEARTBEAT: sequence number; REQUEST, OUTCOME: the request's ticket; otherwise 0 */
 	int64_t sent_at_ms; /* HEARTBEAT: the sender's clock; ACK: echoes the heartbeat's, 0 if unsolicited */
 	uint64_t last_type; /* PRESENT: the sender reads the types up to this one; 0: it does not say */

@@ -13,6 +13,9 @@
 #define STALL_TIMEOUT_MS 3000
 #define MAX_DOUBLINGS	 4
 
+/* More syncs than any step of a promotion makes.  A slow disk gets the time for them. */
+#define SYNCS_IN_A_STEP 40
+
 /* Centuries: this only keeps the shift defined. */
 #define MAX_SHIFT 32
 
@@ -271,12 +274,14 @@ timed_out_promotions(const PgraftState *state, uint64_t term)
  * do not: a few quick crashes must not make a leader wait for days.
  */
 int64_t
-pgraft_stall_timeout(const PgraftState *state, uint64_t term)
+pgraft_stall_timeout(const PgraftState *state, uint64_t term, unsigned sync_ms)
 {
 	const int failed = failed_promotions(state, term, MAX_DOUBLINGS);
 	const int timed_out = timed_out_promotions(state, term);
+	const int64_t doubled = (int64_t) STALL_TIMEOUT_MS << (timed_out > failed ? timed_out : failed);
+	const int64_t syncing = (int64_t) SYNCS_IN_A_STEP * sync_ms;
 
-	return (int64_t) STALL_TIMEOUT_MS << (timed_out > failed ? timed_out : failed);
+	return doubled > syncing ? doubled : syncing;
 }
 
 /* Does the action depend on this server?  Another leader would wait just as long for missing reports. */
@@ -309,7 +314,7 @@ give_up_if_stalled(const PgraftView *view, PgraftDecision due)
 
 	if (!view->leader || !depends_on_self(due.action) || !view->state->failover_enabled ||
 		pgraft_state_last_record(view->state) == NULL ||
-		view->stalled_ms < pgraft_stall_timeout(view->state, view->current_term))
+		view->stalled_ms < pgraft_stall_timeout(view->state, view->current_term, view->sync_ms))
 		return due;
 	other = pgraft_candidate_after_stall(view);
 	return other != 0 ? decision(PGRAFT_GIVE_UP, other, view->current_term) : due;

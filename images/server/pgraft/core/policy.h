@@ -45,6 +45,7 @@ typedef struct PgraftView
 	bool lease_lost;		 /* primary: the lease has been expired for longer than a stall may last */
 	int64_t stalled_ms;		 /* leader that accepts no commits: time without progress (PgraftStall) */
 	int64_t leading_ms;		 /* leader: time since its election */
+	unsigned sync_ms;		 /* how long a sync of its disk takes */
 	PgraftFit fit;			 /* how its data fits the primary's history; used when frozen and not following */
 	PgraftConfirmations confirmations;
 	int n_voters;
@@ -120,7 +121,7 @@ typedef struct PgraftStall
 extern int64_t pgraft_stall_update(PgraftStall *stall, uint64_t term, int32_t step, uint64_t position, int64_t now_ms);
 
 /* R25: the time without progress after which the leader of term gives up. */
-extern int64_t pgraft_stall_timeout(const PgraftState *state, uint64_t term);
+extern int64_t pgraft_stall_timeout(const PgraftState *state, uint64_t term, unsigned sync_ms);
 
 /* Does the log have the event that the leader of term gave up? */
 extern bool pgraft_leader_gave_up(const PgraftState *state, uint64_t term);

@@ -11,6 +11,9 @@
 /* A candidate first waits for the election timeout divided by this. */
 #define CANDIDACY_PARTS 4
 
+/* A candidate syncs its term and its vote, and then each voter does, which may first be busy with another candidate. */
+#define SYNCS_IN_AN_ELECTION 6
+
 /* A message that arrives sooner may already have been in flight. */
 #define IN_FLIGHT_MS 20
 
@@ -141,6 +144,19 @@ pgraft_silence_hear(PgraftSilence *silence, int32_t from, uint64_t term, int64_t
 	silence->leader = from;
 	silence->term = term;
 	silence->heard_ms = now_ms;
+	silence->suspected = false;
+}
+
+PgraftVerdict
+pgraft_suspicion_raise_by_silence(PgraftSuspicion *s, PgraftSilence *silence, int32_t leader, uint64_t term,
+								  unsigned lease_ms, int64_t now_ms)
+{
+	if (silence->leader != leader || silence->term != term || silence->suspected ||
+		now_ms - silence->heard_ms < (int64_t) lease_ms || suspicion_is_of(s, leader, term))
+		return PGRAFT_UNDECIDED;
+	silence->suspected = true;
+	*s = (PgraftSuspicion){.leader = leader, .term = term, .since_ms = now_ms, .by_silence = true};
+	return PGRAFT_PROBE;
 }
 
 void
@@ -158,4 +174,10 @@ pgraft_candidacy_timeout(const PgraftCandidacy *candidacy, unsigned election_tim
 	if (candidacy->since_ms == 0 || now_ms - candidacy->since_ms >= (int64_t) election_timeout_ms)
 		return election_timeout_ms;
 	return election_timeout_ms / CANDIDACY_PARTS;
+}
+
+unsigned
+pgraft_time_to_elect(unsigned timeout_ms, unsigned sync_ms)
+{
+	return timeout_ms > SYNCS_IN_AN_ELECTION * sync_ms ? timeout_ms : SYNCS_IN_AN_ELECTION * sync_ms;
 }

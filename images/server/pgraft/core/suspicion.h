@@ -10,6 +10,9 @@
  * before it closes the peer connections.  So a closed stream starts a probe too, but then the leader counts as dead
  * only if its postmaster is gone.
  *
+ * A machine that is cut off closes nothing.  So silence starts a probe too, once it has outlasted the leader's lease.  A
+ * leader that is only slow passes that probe, because its kernel accepts, and keeps the whole random timeout.
+ *
  * Only a message that requires being the leader of that term is a sign of life.  A restarted process also responds, but
  * no longer leads.
  */
@@ -52,6 +55,7 @@ typedef struct PgraftSuspicion
 	uint64_t term;
 	int64_t since_ms;
 	bool by_stream;	   /* probe the postmaster instead of the consensus worker */
+	bool by_silence;   /* no connection has closed */
 	bool accepted;	   /* the last probe was accepted */
 	bool heard;		   /* the leader sent a message after since_ms */
 	int64_t judged_ms; /* when the leader was declared dead; 0: it was not */
@@ -86,9 +90,14 @@ typedef struct PgraftSilence
 	uint64_t term;
 	int64_t heard_ms;
 	int64_t longest_ms;
+	bool suspected; /* since heard_ms */
 } PgraftSilence;
 
 extern void pgraft_silence_hear(PgraftSilence *silence, int32_t from, uint64_t term, int64_t now_ms);
+
+/* Call regularly while following the leader of term.  Raises one suspicion for a silence that has lasted lease_ms. */
+extern PgraftVerdict pgraft_suspicion_raise_by_silence(PgraftSuspicion *s, PgraftSilence *silence, int32_t leader,
+													   uint64_t term, unsigned lease_ms, int64_t now_ms);
 
 /*
  * Decides how long a candidate waits before it campaigns again.
@@ -109,5 +118,8 @@ extern void pgraft_candidacy_tick(PgraftCandidacy *candidacy, bool campaigning, 
 /* Returns the election timeout.  libraft waits for a random time between one and two of them. */
 extern unsigned pgraft_candidacy_timeout(const PgraftCandidacy *candidacy, unsigned election_timeout_ms,
 										 int64_t now_ms);
+
+/* Returns timeout_ms, or more if an election needs that on disks whose syncs take sync_ms. */
+extern unsigned pgraft_time_to_elect(unsigned timeout_ms, unsigned sync_ms);
 
 #endif

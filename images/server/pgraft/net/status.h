@@ -68,6 +68,8 @@ typedef struct PgraftRaftStatus
 	uint64_t snapshot_index;	  /* of the newest snapshot; 0: none */
 	PgraftHeartbeat heartbeat;	  /* the latest from this term's leader; term 0: none */
 	int64_t lease_until_ms;		  /* this server's leader lease (core/lease.h); 0: none */
+	int64_t awaited_until_ms;	  /* until then an absent voter explains the lack of a lease (net/peers/absence.h) */
+	unsigned sync_ms;			  /* how long a sync of this server's disk takes now */
 	uint64_t configuration_index; /* of the newest configuration, committed or not */
 	bool configuration_committed;
 	int n_peers; /* members, this server included */

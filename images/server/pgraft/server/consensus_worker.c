@@ -225,6 +225,8 @@ pgraft_consensus_main(Datum arg)
 	pgraft_hang_watch_begin(&loop);
 	pgraft_wake_consensus();
 	uv_run(&loop, UV_RUN_DEFAULT);
+	if (pg_atomic_read_u32(&pgraft_shared->stop_is_planned) != 0)
+		pgraft_consensus_announce_absence();
 	pgraft_consensus_flush();
 
 	/* Status 1 makes the postmaster restart a terminated worker, except during shutdown. */

@@ -14,6 +14,8 @@
  */
 #include "postgres.h"
 
+#include <unistd.h>
+
 #include "access/parallel.h"
 #include "access/xact.h"
 #include "access/xlog.h"
@@ -40,6 +42,9 @@
 /* How long a commit waits for a promotion to finish, and how often it checks. */
 #define PROMOTION_TIMEOUT_MS 2000
 #define PROMOTION_POLL_MS	 100
+
+/* A session that is this much nicer has a ninth of the weight in the kernel's scheduler. */
+#define APPLICATION_NICENESS 10
 
 static ClientAuthentication_hook_type previous_authentication_hook;
 static ProcessUtility_hook_type previous_utility_hook;
@@ -208,6 +213,18 @@ is_remote(const Port *port)
 	return port->raddr.addr.ss_family != AF_UNIX;
 }
 
+/*
+ * With an equal share among hundreds of busy sessions, the consensus worker would run too seldom to keep the lease
+ * (R15).  A process without privileges cannot raise its priority, so the sessions lower theirs.
+ */
+static void
+yield_to_server(void)
+{
+	errno = 0;
+	if (nice(APPLICATION_NICENESS) == -1 && errno != 0)
+		ereport(DEBUG1, errmsg("pgraft: could not lower the priority of this session: %m"));
+}
+
 static void
 check_login(Port *port, int status)
 {
@@ -215,8 +232,11 @@ check_login(Port *port, int status)
 		previous_authentication_hook(port, status);
 	if (pgraft_shared == NULL || status != STATUS_OK)
 		return;
-	if (is_remote(port))
-		pgraft_removal_admit(port);
+	if (is_remote(port) && pgraft_is_application(port))
+	{
+		pgraft_removal_admit();
+		yield_to_server();
+	}
 	if (am_walsender)
 		pgraft_stream_admit(port);
 	else if (is_remote(port))

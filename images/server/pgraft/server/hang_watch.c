@@ -105,7 +105,8 @@ look(uv_timer_t *timer)
 	const PgraftRaftStatus *raft = &pgraft_shared->raft;
 	const PgraftState *state = &pgraft_shared->state;
 	const int64_t now = pgraft_now_ms();
-	const int64_t timeout = pgraft_hang_timeout(state, raft->term, pgraft_stall_timeout(state, raft->term));
+	const int64_t timeout =
+		pgraft_hang_timeout(state, raft->term, pgraft_stall_timeout(state, raft->term, raft->sync_ms));
 	PgraftProgressSign signs[PGRAFT_N_PARTS] = {0};
 	PgraftHangView view;
 	PgraftPart part;

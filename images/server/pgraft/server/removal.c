@@ -67,8 +67,8 @@ pgraft_is_unconfirmed(void)
 	return confirmed_ms == 0 || pgraft_now_ms() - confirmed_ms > lasts_ms;
 }
 
-static bool
-is_application(const Port *port)
+bool
+pgraft_is_application(const Port *port)
 {
 	if (strcmp(port->user_name, pgraft_replication_user) == 0)
 		return false;
@@ -82,10 +82,8 @@ unmark_session(int code, Datum arg)
 }
 
 void
-pgraft_removal_admit(const Port *port)
+pgraft_removal_admit(void)
 {
-	if (!is_application(port))
-		return;
 	on_shmem_exit(unmark_session, (Datum) 0);
 	pg_atomic_exchange_u32(&pgraft_shared->processes[MyProcNumber].application, (uint32) MyProcPid);
 

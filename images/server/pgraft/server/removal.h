@@ -23,8 +23,11 @@ extern bool pgraft_is_removed(void);
 /* Is that confirmation missing, or too old?  Any process; takes the lock. */
 extern bool pgraft_is_unconfirmed(void);
 
-/* Call after the authentication of a remote session.  FATAL for an application if this server is removed or unconfirmed. */
-extern void pgraft_removal_admit(const Port *port);
+/* Is this authenticated, remote session an application's, and not that of a member or a command? */
+extern bool pgraft_is_application(const Port *port);
+
+/* Call after the authentication of an application.  FATAL if this server is removed or unconfirmed. */
+extern void pgraft_removal_admit(void);
 
 /* Role worker, on each tick.  Ends the applications' sessions if this server is removed or unconfirmed. */
 extern void pgraft_removal_tick(void);

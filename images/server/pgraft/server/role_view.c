@@ -32,14 +32,14 @@ read_shared(PgraftTick *tick)
 	LWLockRelease(pgraft_shared->lock);
 }
 
-/* Has the lease been expired for longer than a local scheduling stall can explain? */
+/* Has the lease been expired for longer than a local scheduling stall or an absent voter (R41) can explain? */
 static bool
 lease_is_lost(PgraftTick *tick)
 {
 	int64_t until = (int64_t) pg_atomic_read_u64(&pgraft_shared->lease_until_ms);
 
 	tick->lease_good_ms = Max(tick->lease_good_ms, until);
-	return pgraft_now_ms() - tick->lease_good_ms > pgraft_election_timeout;
+	return pgraft_now_ms() - Max(tick->lease_good_ms, tick->raft.awaited_until_ms) > pgraft_election_timeout;
 }
 
 static void
@@ -105,6 +105,7 @@ pgraft_role_decide(PgraftTick *tick)
 		.state = &tick->state,
 		.picture = &tick->raft.picture,
 		.leading_ms = leading_ms(tick),
+		.sync_ms = tick->raft.sync_ms,
 	};
 
 	if (view.in_recovery && !view.leader && view.raft_known && view.following_term != view.current_term)

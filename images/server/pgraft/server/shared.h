@@ -162,6 +162,7 @@ typedef struct PgraftShared
 	/* written by the role worker, read without the lock */
 	pg_atomic_uint64 wanted[PGRAFT_N_GUARDED]; /* hashes of the values */
 	pg_atomic_uint32 role_progress;			   /* counts its ticks, and the rounds of long work within one */
+	pg_atomic_uint32 stop_is_planned;		   /* it has stopped a standby, whose vote goes to the next process (R41) */
 
 	/* without the lock */
 	ConditionVariable request_settled;

@@ -31,6 +31,14 @@ stop_postmaster(PgraftTick *tick, int signal, const char *why)
 		ereport(ERROR, errmsg("could not signal the postmaster: %m"));
 }
 
+/* A fast shutdown, in which the consensus worker has time to announce its absence (R41). */
+static void
+stop_standby(PgraftTick *tick, const char *why)
+{
+	pg_atomic_exchange_u32(&pgraft_shared->stop_is_planned, 1);
+	stop_postmaster(tick, SIGINT, why);
+}
+
 /* The session that requested the switchover, and those whose commits were held, still need their replies. */
 static bool
 owes_replies(const PgraftTick *tick)
@@ -73,7 +81,7 @@ pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end)
 		return;
 	tick->history.n = pgraft_entries_in_use(tick->history.entries, tick->history.n, end);
 	pgraft_history_save(&tick->history);
-	stop_postmaster(tick, SIGINT, "it has no WAL of the newest promotion that it followed");
+	stop_standby(tick, "it has no WAL of the newest promotion that it followed");
 }
 
 /*
@@ -146,7 +154,7 @@ pgraft_step_rejoin(PgraftTick *tick, int32_t node_id, uint64_t term)
 	rejoin.old = tick->report;
 	address_of(tick, node_id, &rejoin);
 	pgraft_rejoin_save(&rejoin);
-	stop_postmaster(tick, SIGINT, tick->role.message);
+	stop_standby(tick, tick->role.message);
 }
 
 /* Where timeline forks off the promotion history.  No WAL after that point can have been confirmed. */

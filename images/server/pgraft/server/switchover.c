@@ -14,6 +14,7 @@
 #include "access/xlog.h"
 #include "replication/message.h"
 
+#include "core/suspicion.h"
 #include "net/clock.h"
 #include "server/commit_hold.h"
 #include "server/file_creators.h"
@@ -122,13 +123,13 @@ timeout_reason(const PgraftSwitchover *switchover)
 }
 
 static bool
-has_timed_out(const PgraftSwitchover *switchover)
+has_timed_out(const PgraftSwitchover *switchover, unsigned sync_ms)
 {
 	int64_t limit = PREPARE_MS;
 
-	/* libraft abandons a transfer after one election timeout. */
+	/* libraft abandons a transfer after one election timeout, which a slow disk lengthens. */
 	if (switchover->stage == PGRAFT_SWITCHOVER_TRANSFER)
-		limit = 2 * (int64_t) pgraft_election_timeout;
+		limit = 2 * (int64_t) pgraft_time_to_elect((unsigned) pgraft_election_timeout, sync_ms);
 	return pgraft_now_ms() - switchover->since_ms > limit;
 }
 
@@ -162,7 +163,7 @@ pgraft_step_prepare_switchover(PgraftTick *tick)
 		abort_switchover(switchover, "the log does not have its name");
 		return false;
 	}
-	if (has_timed_out(switchover))
+	if (has_timed_out(switchover, tick->raft.sync_ms))
 	{
 		abort_switchover(switchover, timeout_reason(switchover));
 		return false;

@@ -240,6 +240,7 @@ main(int argc, char **argv)
 		pgraft_voter_ask_for_clone(rejoin_file);
 	voter_log_line("votes while PostgreSQL is away");
 	uv_run(&loop, UV_RUN_DEFAULT);
+	pgraft_consensus_announce_absence();
 	pgraft_consensus_flush();
 
 	/* exit() would wait for libuv's threads, and one may be stuck in a DNS lookup. */

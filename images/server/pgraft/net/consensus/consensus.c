@@ -13,6 +13,7 @@
 #include "net/membership/membership.h"
 #include "net/membership/requests.h"
 #include "net/membership/transfer.h"
+#include "net/peers/absence.h"
 #include "net/peers/detection.h"
 #include "net/peers/heartbeat.h"
 #include "net/peers/picture.h"
@@ -20,6 +21,7 @@
 #include "net/raft/group.h"
 #include "net/raft/leadership.h"
 #include "net/raft/log.h"
+#include "net/raft/mark_file.h"
 #include "net/raft/raft_node.h"
 
 #define WARM_INTERVAL_MS 250
@@ -34,6 +36,7 @@ static void
 tick_raft(void)
 {
 	pgraft_log_publish();
+	pgraft_absence_tick();
 	pgraft_detection_tick();
 	pgraft_detection_set_timeout();
 	pgraft_raft_broadcast_commit();
@@ -58,6 +61,8 @@ publish_status(void)
 	{
 		pgraft_raft_describe(&status);
 		status.barrier_term = pgraft_leadership_term();
+		status.awaited_until_ms = pgraft_absence_awaited_until();
+		status.sync_ms = pgraft_mark_file_sync_ms();
 		pgraft_heartbeat_describe(&status);
 		pgraft_picture_draw(&status.picture);
 	}
@@ -200,6 +205,12 @@ void
 pgraft_consensus_stream_ended(void)
 {
 	pgraft_detection_stream_ended();
+}
+
+void
+pgraft_consensus_announce_absence(void)
+{
+	pgraft_absence_announce();
 }
 
 void

@@ -84,6 +84,9 @@ extern void pgraft_consensus_use_keys(const PgraftKeys *keys);
 /* Reads the links file again, and ends the connections in plain text that it no longer allows. */
 extern void pgraft_consensus_reload_links(void);
 
+/* Call after the loop has stopped, if another process will take this member's place (net/peers/absence.h). */
+extern void pgraft_consensus_announce_absence(void);
+
 /* Call after the loop has stopped. With TLS, the last messages would otherwise end with the process. */
 extern void pgraft_consensus_flush(void);
 

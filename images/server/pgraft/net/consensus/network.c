@@ -12,6 +12,7 @@
 #include "net/membership/leader_requests.h"
 #include "net/membership/members.h"
 #include "net/membership/requests.h"
+#include "net/peers/absence.h"
 #include "net/peers/detection.h"
 #include "net/peers/heartbeat.h"
 #include "net/peers/peers.h"
@@ -109,6 +110,9 @@ on_member_message(int32_t from, const PgraftPeerMessage *message)
 			break;
 		case PGRAFT_PEER_OUTCOME:
 			pgraft_requests_outcome(from, message->seq, &message->u.outcome);
+			break;
+		case PGRAFT_PEER_ABSENT:
+			pgraft_absence_receive(from, message->term);
 			break;
 		case PGRAFT_PEER_HEARTBEAT:
 			pgraft_detection_heard(from, message->term);

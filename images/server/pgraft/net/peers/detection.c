@@ -10,10 +10,12 @@
 #include "core/policy.h"
 #include "net/clock.h"
 #include "net/config.h"
+#include "net/peers/absence.h"
 #include "net/peers/peers.h"
 #include "net/peers/probe.h"
 #include "net/raft/group.h"
 #include "net/raft/log.h"
+#include "net/raft/mark_file.h"
 #include "net/raft/raft_node.h"
 
 #define FIRST_ELECTION_TIMEOUT_MS 100
@@ -56,22 +58,29 @@ rank(void)
 	return before;
 }
 
+/* After this time libraft gives up a transfer, and steps down if it lacks a majority. */
 static unsigned
-suspicious_timeout(void)
+leader_timeout(void)
 {
-	unsigned usual = pgraft_config->election_timeout_ms;
-	unsigned hurried = pgraft_suspicion_timeout(&suspicion, rank(), pgraft_raft_is_candidate(), pgraft_now_ms());
-
-	return hurried == 0 || hurried > usual ? usual : hurried;
+	if (raft_transferee(pgraft_raft()) != 0)
+		return pgraft_time_to_elect(pgraft_config->election_timeout_ms, pgraft_mark_file_sync_ms());
+	return pgraft_absence_is_awaited() ? NEVER_MS : pgraft_config->election_timeout_ms;
 }
 
 static unsigned
 established_timeout(void)
 {
-	unsigned suspicious = suspicious_timeout();
-	unsigned standing = pgraft_candidacy_timeout(&candidacy, pgraft_config->election_timeout_ms, pgraft_now_ms());
+	const int64_t now = pgraft_now_ms();
+	const unsigned hurried = pgraft_suspicion_timeout(&suspicion, rank(), pgraft_raft_is_candidate(), now);
+	unsigned usual = pgraft_candidacy_timeout(&candidacy, pgraft_config->election_timeout_ms, now);
 
-	return suspicious < standing ? suspicious : standing;
+	if (pgraft_raft_leads())
+		return leader_timeout();
+
+	/* This term has no leader yet. Its election must not be interrupted while the votes are being stored. */
+	if (pgraft_raft_leader() == 0 && silence.term != pgraft_raft_term())
+		usual = pgraft_time_to_elect(usual, pgraft_mark_file_sync_ms());
+	return hurried != 0 && hurried < usual ? hurried : usual;
 }
 
 /* 0 if there is no voter. */
@@ -124,11 +133,13 @@ static void
 log_dead(const char *why)
 {
 	pgraft_raft_counters()->leader_judged_dead++;
-	if (suspicion.by_stream)
+	if (suspicion.by_stream || suspicion.by_silence)
 		pgraft_raft_counters()->leader_suspicions++;
 	pgraft_logf("node %d, the leader, is taken for dead: %s (%d ms after its %s)", suspicion.leader, why,
 				(int) (suspicion.judged_ms - suspicion.since_ms),
-				suspicion.by_stream ? "WAL stream ended" : "link was closed");
+				suspicion.by_stream	   ? "WAL stream ended"
+				: suspicion.by_silence ? "lease ended"
+									   : "link was closed");
 }
 
 /* Ticks now instead of at the next regular tick, because the next voter campaigns shortly after. */
@@ -201,7 +212,7 @@ probe_address(void)
 	return address;
 }
 
-/* If the probe cannot start, the normal election timeout applies. */
+/* If the probe cannot start, the suspicion is dropped and the normal election timeout applies. */
 static void
 start_probe(void)
 {
@@ -210,6 +221,8 @@ start_probe(void)
 	stop_probe();
 	if (pgraft_probe_begin(loop, &address, on_probe_result))
 		uv_timer_start(&timer, probe_timed_out, pgraft_probe_timeout_ms(pgraft_config->heartbeat_interval_ms), 0);
+	else
+		suspicion = (PgraftSuspicion){0};
 }
 
 static void
@@ -266,11 +279,25 @@ pgraft_detection_heard(int32_t from, uint64_t term)
 	log_alive(from);
 }
 
+static void
+watch_silence(void)
+{
+	const int32_t leader = leader_to_probe();
+	const unsigned lease_ms = pgraft_config->election_timeout_ms;
+
+	if (leader == 0 || pgraft_suspicion_raise_by_silence(&suspicion, &silence, leader, pgraft_raft_term(), lease_ms,
+														 pgraft_now_ms()) != PGRAFT_PROBE)
+		return;
+	pgraft_logf("the leader, node %d, has been silent for %u ms", leader, lease_ms);
+	start_probe();
+}
+
 void
 pgraft_detection_tick(void)
 {
 	if (pgraft_suspicion_over(&suspicion, pgraft_raft_term(), pgraft_now_ms()))
 		stop_probe();
+	watch_silence();
 }
 
 void

@@ -6,8 +6,8 @@
  * Called by: consensus/, on messages and disconnects and in each loop iteration.
  *
  * When a process dies, the kernel closes its sockets, which ends its peer connections or its WAL stream. This server
- * then probes that process's port at the last known address. Suspecting the leader does not depose it: followers only
- * campaign sooner, and still need to win a pre-vote.
+ * then probes that process's port at the last known address, as it does when the leader has been silent for its whole
+ * lease. Suspecting the leader does not depose it: followers only campaign sooner, and still need to win a pre-vote.
  */
 #ifndef PGRAFT_DETECTION_H
 #define PGRAFT_DETECTION_H

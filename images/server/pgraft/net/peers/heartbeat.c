@@ -269,6 +269,12 @@ pgraft_heartbeat_report_of(int32_t node_id)
 	return pgraft_peer_id_valid(node_id) ? &heartbeat.reports[node_id] : &none;
 }
 
+int64_t
+pgraft_heartbeat_acknowledged_ms(int32_t node_id)
+{
+	return heartbeat.acknowledged_ms[node_id];
+}
+
 /* Omits data from a term other than the status's. */
 void
 pgraft_heartbeat_describe(PgraftRaftStatus *status)

@@ -29,6 +29,9 @@ extern const PgraftHeartbeat *pgraft_heartbeat_newest(void);
 /* Leader: the newest report of another server in this term; its term is 0 if there is none. */
 extern const PgraftReport *pgraft_heartbeat_report_of(int32_t node_id);
 
+/* Leader: when it sent the newest heartbeat that a member has acknowledged in this term; 0: none. */
+extern int64_t pgraft_heartbeat_acknowledged_ms(int32_t node_id);
+
 /* Adds the heartbeat, the lease and the reports to a status whose term and peers are filled in. */
 extern void pgraft_heartbeat_describe(PgraftRaftStatus *status);
 

@@ -101,7 +101,11 @@ pgraft_io_receive(struct raft_io *io, struct raft_message *message)
 		return;
 	}
 	if (message->server_id >= 1 && message->server_id <= PGRAFT_MAX_NODES)
+	{
 		pgraft_io_layer->last_seen_ms[message->server_id] = pgraft_now_ms();
+		if (message->type == RAFT_APPEND_ENTRIES_RESULT)
+			pgraft_io_layer->answered_ms[message->server_id] = pgraft_now_ms();
+	}
 	if (is_warming(message))
 		return;
 	if (is_overlapping_snapshot(message))

@@ -22,6 +22,7 @@ typedef struct PgraftIo
 	raft_io_snapshot_put_cb snapshot_stored; /* libraft's, while a snapshot is being written */
 	PgraftCounters counters;
 	int64_t last_seen_ms[PGRAFT_MAX_NODES + 1]; /* by node id */
+	int64_t answered_ms[PGRAFT_MAX_NODES + 1];	/* its last answer to entries or to a heartbeat */
 	raft_id self;
 	bool joining;		   /* safety.md R4: must neither vote nor accept leadership yet */
 	raft_term min_term;	   /* a sole voter starts above this term */

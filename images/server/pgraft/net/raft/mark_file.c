@@ -8,9 +8,13 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "net/clock.h"
 #include "net/config.h"
 
 #define ADVANCE_MS 1000
+
+/* Timeouts grow with the time of a sync, and must stay short enough to end a real stall. */
+#define LONGEST_SYNC_MS 2000
 
 static struct
 {
@@ -18,10 +22,12 @@ static struct
 	PgraftMarks marks;
 	uv_timer_t timer;
 	bool failing;
+	unsigned sync_ms[2]; /* of the last two writes, newest first */
 	/* From uv_queue_work() to its callback, these belong to the thread. */
 	uv_work_t work;
 	uint8_t bytes[PGRAFT_MARKS_FILE_SIZE];
 	int error;
+	int64_t took_ms;
 } mark_file;
 
 static void advance_due(uv_timer_t *timer);
@@ -29,6 +35,7 @@ static void advance_due(uv_timer_t *timer);
 static void
 write_marks(uv_work_t *work)
 {
+	const int64_t began_ms = pgraft_now_ms();
 	const int fd = open(mark_file.path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	const ssize_t n = fd < 0 ? -1 : pwrite(fd, mark_file.bytes, sizeof mark_file.bytes, 0);
 
@@ -38,6 +45,7 @@ write_marks(uv_work_t *work)
 		mark_file.error = n < 0 ? errno : ENOSPC;
 	if (fd >= 0)
 		close(fd);
+	mark_file.took_ms = pgraft_now_ms() - began_ms;
 }
 
 static void
@@ -49,6 +57,8 @@ marks_written(uv_work_t *work, int status)
 		pgraft_marks_advance(&mark_file.marks);
 	else if (!mark_file.failing)
 		pgraft_logf("could not write \"%s\": %s", mark_file.path, strerror(mark_file.error));
+	mark_file.sync_ms[1] = mark_file.sync_ms[0];
+	mark_file.sync_ms[0] = mark_file.took_ms < LONGEST_SYNC_MS ? (unsigned) mark_file.took_ms : LONGEST_SYNC_MS;
 	mark_file.failing = mark_file.error != 0;
 	uv_timer_start(&mark_file.timer, advance_due, ADVANCE_MS, 0);
 }
@@ -95,6 +105,12 @@ const PgraftMarks *
 pgraft_mark_file_marks(void)
 {
 	return mark_file.path != NULL ? &mark_file.marks : NULL;
+}
+
+unsigned
+pgraft_mark_file_sync_ms(void)
+{
+	return mark_file.sync_ms[0] < mark_file.sync_ms[1] ? mark_file.sync_ms[0] : mark_file.sync_ms[1];
 }
 
 void

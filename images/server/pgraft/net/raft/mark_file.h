@@ -24,4 +24,7 @@ extern const PgraftMarks *pgraft_mark_file_marks(void);
 /* Remembers a peer's mark.  It is stored with the next write. */
 extern void pgraft_mark_file_remember(int32_t node_id, const PgraftMark *mark);
 
+/* How long a sync takes: the shorter of the last two that ended, so neither one slow write nor a hung disk counts. */
+extern unsigned pgraft_mark_file_sync_ms(void);
+
 #endif

@@ -240,6 +240,12 @@ pgraft_raft_heard_ms(int32_t node_id)
 	return node_id <= PGRAFT_MAX_NODES ? layer.last_seen_ms[node_id] : 0;
 }
 
+int64_t
+pgraft_raft_answered_ms(int32_t node_id)
+{
+	return layer.answered_ms[node_id];
+}
+
 bool
 pgraft_raft_heard_lately(int32_t node_id)
 {

@@ -52,6 +52,9 @@ extern void pgraft_raft_note_heard(int32_t node_id);
 extern int64_t pgraft_raft_heard_ms(int32_t node_id);
 extern bool pgraft_raft_heard_lately(int32_t node_id);
 
+/* The time of a member's last answer to libraft, by which a leader decides whether it steps down (0: never). */
+extern int64_t pgraft_raft_answered_ms(int32_t node_id);
+
 /* Call for a message of the current term that only a leader sends. */
 extern void pgraft_raft_note_led(void);
 

@@ -1,0 +1,45 @@
+/** Elections on disks whose syncs take half of the election timeout. The members run without PostgreSQL. */
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../../support/eventually.js';
+import { MemberGroup, type Member } from './member-group.js';
+
+describe('three members on slow disks', () => {
+  let group: MemberGroup;
+
+  beforeAll(async () => {
+    group = await MemberGroup.create(3);
+    await group.member(1).shows('a lease', ({ lease }) => lease > 0, 15_000);
+    group.member(1).tell('promote');
+    for (const member of group.members) await member.shows('a promotion', ({ history }) => history.length > 0);
+    group.run('touch /tmp/slow-syncs');
+    for (const member of group.members) await member.shows('a slow disk', ({ sync }) => sync >= 500, 15_000);
+  });
+  afterAll(() => {
+    group.remove();
+  });
+  afterEach(({ task }) => {
+    if (task.result?.state === 'fail') for (const { id, said } of group.members) console.error(`node ${id}:`, said);
+  });
+
+  async function leaderAmong(members: readonly Member[]): Promise<{ leader: Member; term: number }> {
+    const look = async () => Promise.all(members.map(async (member) => member.status()));
+    const all = await eventually('a lease', look, (seen) => seen.some(({ lease, now }) => lease > now), 30_000);
+    const index = all.findIndex(({ lease, now }) => lease > now);
+    return { leader: members[index] as Member, term: all[index]?.term ?? 0 };
+  }
+  const others = (than: Member) => group.members.filter((member) => member !== than);
+
+  it('need one term for a transfer of leadership', async () => {
+    const { leader, term } = await leaderAmong(group.members);
+    const [candidate] = others(leader) as [Member];
+    leader.tell(`transfer ${candidate.id}`);
+    const next = await leaderAmong(others(leader));
+    expect({ id: next.leader.id, term: next.term }).toEqual({ id: candidate.id, term: term + 1 });
+  });
+
+  it('elect another leader when theirs is killed', async () => {
+    const { leader, term } = await leaderAmong(group.members);
+    group.signal('KILL', [leader]);
+    expect((await leaderAmong(others(leader))).term).toBe(term + 1);
+  });
+});
