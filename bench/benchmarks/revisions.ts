@@ -2,7 +2,7 @@
 import { chooseCases } from '../choose.js';
 import { ensureImage } from '../../test/support/image.js';
 import { inTurns, type Benchmark, type Series } from '../kit.js';
-import { cases, type Case } from '../outage/cases.js';
+import { cases as outages, cutOff, type Case } from '../outage/cases.js';
 import { comparison } from '../outage/comparison.js';
 import { damageOf } from '../outage/damage.js';
 import { measureCase } from '../outage/measure.js';
@@ -11,6 +11,7 @@ import { imageOfRevision } from '../outage/revision-image.js';
 import { clients } from '../outage/site.js';
 
 const own = 'this checkout';
+const cases = [...outages, cutOff];
 
 export const revisions: Benchmark = {
   name: 'revisions',
@@ -52,14 +53,16 @@ async function compare(one: Case, { labels, images, runs, signal }: Sides): Prom
   const measured: Series[] = [];
   try {
     for (const [index, image] of images.entries()) {
-      const site = await PgraftSite.form(labels[index], image);
+      const site = await PgraftSite.form(labels[index], image, one.askEvery);
       sites.push(site);
       site.load.rest();
     }
     for (const { run, side } of inTurns(sites, runs)) {
       console.error(`  ${run}: ${side.label ?? ''}: ${one.what}`);
       side.load.resume();
-      measured.push(...(await measureCase(side, one, { runs: 1, signal, limited: false })));
+      // `outage` holds the other cases to their limits
+      const limited = one === cutOff && side.label === own;
+      measured.push(...(await measureCase(side, one, { runs: 1, signal, limited })));
       side.load.rest();
     }
     for (const site of sites) {

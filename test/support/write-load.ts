@@ -13,6 +13,8 @@ export interface WriteLoadOptions {
   readonly clients?: number;
   /** One client a server more that never leaves it, so that a deposed primary is asked to commit too. @default false */
   readonly loyal?: boolean;
+  /** Milliseconds for which such a client pauses after each question. @default 100 */
+  readonly loyalPace?: number;
   /** Of the clients that look for the primary, in milliseconds. @default 2000 for each */
   readonly patience?: Patience;
   /** Milliseconds from one row of a client to its next, at least. @default 0, as fast as the server answers */
@@ -27,7 +29,6 @@ export interface WriteLoadOptions {
   readonly insert?: string;
 }
 
-const loyalPace = 100;
 /** Longer than any fault lasts, so that a session opened before it is still there afterwards. */
 const loyalPatience: Patience = { connect: 15_000, statement: 15_000 };
 
@@ -81,7 +82,8 @@ export class WriteLoad {
     } finally {
       session.destroy();
     }
-    return new WriteLoad({ clients: 4, loyal: false, pace: 0, retry: 20, insert: pgraftInsert, ...options, patience });
+    const defaults = { clients: 4, loyal: false, loyalPace: 100, pace: 0, retry: 20, insert: pgraftInsert };
+    return new WriteLoad({ ...defaults, ...options, patience });
   }
 
   /** As when a server is taken out of a connection pooler: clients leave it after what is under way, and do not come back. */
@@ -159,7 +161,7 @@ export class WriteLoad {
   async #stay(endpoint: Endpoint, client: number): Promise<void> {
     const { signal } = this.#stopping;
     let session: Session | undefined;
-    while (!signal.aborted) {
+    while (await this.#goesOn()) {
       try {
         session ??= await openSession(endpoint, this.options.login, { patience: loyalPatience, signal });
         const { rows } = await session.client.query<{ recovery: boolean }>('SELECT pg_is_in_recovery() AS recovery');
@@ -171,7 +173,7 @@ export class WriteLoad {
           session = undefined;
         }
       }
-      await this.#pause(loyalPace);
+      await this.#pause(this.options.loyalPace);
     }
     session?.destroy();
   }
