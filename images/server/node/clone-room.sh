@@ -17,8 +17,9 @@ expect_room_in_place() {
 expect_dispensable() {
   if [[ -e "$in_place_file" ]]; then
     note "reinit --in-place allows that the primary holds the only copy"
-  else
-    has_other_copy "$1" || fail "$(only_copy_advice)"
+  elif ! has_other_copy "$1"; then
+    : >"$only_copy_file"
+    fail "$(only_copy_advice)"
   fi
 }
 

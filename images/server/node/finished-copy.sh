@@ -20,6 +20,7 @@ has_finished_copy() {
 expect_usable_copy() {
   local history source
   copy_end=''
+  flock "$copy_lock_file" true # from here on, remove_needless_copies knows that PostgreSQL has stopped
   source="$(read_line "$copy_dir/pgraft.source")"
   if [[ "$(system_identifier "$copy_dir")" != "$primary_system" ]]; then
     discard_directory "$copy_dir"
@@ -36,7 +37,7 @@ expect_usable_copy() {
   note "the copy from the primary of term $source is kept: the primary of term $primary_term has all of it, up to $copy_end"
 }
 
-# take_copy: makes it main.new again, where remove_needless_copies cannot take it away during the exchange.
+# take_copy: makes it main.new again, which is about to become the data.
 take_copy() {
   remove_directory "$new_data_dir"
   durable_rename "$copy_dir" "$new_data_dir"
@@ -50,8 +51,12 @@ remove_needless_copies() {
   has_finished_copy && postgresql_runs || return 0
   [[ "$(try_local_query "SELECT replication_lag_bytes IS NOT NULL FROM pgraft_get_nodes() WHERE node_id = $PGRAFT_NODE_ID")" == t ]] ||
     return 0
-  note "the data works without the finished copy, which is removed"
-  discard_directory "$copy_dir"
+  {
+    flock 9 && postgresql_runs || return 0
+    note "the data works without the finished copy, which is removed"
+    set_aside "$copy_dir"
+  } 9>"$copy_lock_file"
+  await_discarded
 }
 
 # discard_directory <path>: its room is free on return. A missing directory is ignored.

@@ -9,7 +9,7 @@ prepare() {
   keep_system_identifier
   remove_directory "$new_data_dir" # left by an abandoned clone
   remove_directory "$old_data_dir"
-  rm -f "$in_place_file" # it was given for one clone
+  rm -f "$only_copy_file" "$in_place_file" # they were about one clone
   remove_directory "$kept_wal_dir"
   make_private_directory "$raft_dir"
   lock_data

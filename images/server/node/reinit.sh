@@ -125,7 +125,7 @@ command_reinit() {
   [[ -z "$foreign" ]] || fail "the data in $data_dir is of another cluster (system identifier $foreign); put the own data back, or move it away"
   expect_no_primary_here
   expect_primary
-  if [[ -n "$word" ]] && awaits_new_data; then
+  if [[ -n "$word" ]] && awaits_permission; then
     allow_in_place
     return
   fi
@@ -135,10 +135,9 @@ command_reinit() {
   ask_loop "$reinit_file" 'asked for'
 }
 
-# awaits_new_data: the main loop is about to replace the data, without being asked.
-awaits_new_data() {
-  find_loss
-  [[ "$loss" == clone ]] || rejoin_pending
+# awaits_permission: the main loop wants a clone, and has named this command. A rewind is no new copy.
+awaits_permission() {
+  [[ -e "$only_copy_file" ]]
 }
 
 # allow_in_place: for the clone that waits already. A rejoin keeps its Raft membership, so it needs no majority of others.
@@ -147,7 +146,7 @@ allow_in_place() {
   lack="$(lack_of_room "$primary_host" "$primary_port" "$(size_of "$data_dir")")" || exit 1
   [[ -z "$lack" ]] || fail "$lack; the old data counts as free, and nothing was changed"
   : >"$in_place_file"
-  if ! awaits_new_data; then # the start that would have removed the file may be over
+  if ! awaits_permission && ! rejoin_working; then # the start that would have removed the file may be over
     rm -f "$in_place_file"
     fail "this server no longer waits for a copy; nothing was changed: see npm run status"
   fi

@@ -150,6 +150,7 @@ finish_rejoin() {
 # lost.
 give_up_data() {
   set_rejoin state working
+  rm -f "$only_copy_file"
   durable_remove "$data_incarnation_file"
 }
 
@@ -169,7 +170,6 @@ rejoin_by_clone() {
   fi
   expect_usable_copy
   make_private_directory "$data_dir" # exchange_data renames it
-  take_copy
   if [[ -z "$copy_end" ]]; then
     set_rejoin how clone state working
   else
@@ -190,7 +190,7 @@ make_room_for_rejoin() {
     [[ "${rejoin[state]}" == working ]] || expect_room_in_place "${rejoin[host]}" "${rejoin[port]}"
     aim_at_primary # confirm it again just before the data is touched (R7)
     [[ -n "$aimed" ]] || return 0
-    if [[ "${rejoin[state]}" == requested && "${rejoin[data]}" == whole ]]; then
+    if [[ "${rejoin[state]}" == requested ]]; then
       confirmed="${rejoin[end]}"
       # diverged WAL may reach further than the primary's
       (($(lsn_number "$confirmed") <= $(lsn_number "$primary_flush"))) || confirmed="$primary_flush"
@@ -210,6 +210,7 @@ exchange_data() {
     durable_rename "$data_dir" "$old_data_dir"
   fi
   if [[ ! -d "$data_dir" ]]; then
+    [[ -d "$new_data_dir" ]] || take_copy
     durable_rename "$new_data_dir" "$data_dir"
   fi
   finish_rejoin

@@ -262,6 +262,12 @@ async function followWhenStarted(): Promise<void> {
   target.exec(['kill', '-HUP', postmasterOf(target)]);
 }
 
+/** Once the replaced data is deleted, which goes on beside the start. */
+export async function directoriesLeft(): Promise<string> {
+  const list = () => target.exec(['ls', '/var/lib/postgresql/17']).trim();
+  return eventually('the old data to be deleted', list, (names) => !names.includes('main.gone'), 30_000);
+}
+
 /** It runs as a standby with the source's rows, the old position stays, and nothing is left over. */
 export async function expectRejoined(incarnation: string): Promise<void> {
   await followWhenStarted();
@@ -271,7 +277,7 @@ export async function expectRejoined(incarnation: string): Promise<void> {
     rows: rowsOf(target),
     incarnation: target.exec(['cat', `${dataDir}/pgraft.incarnation`]),
     state: rejoinSays('state'),
-    left: target.exec(['ls', '/var/lib/postgresql/17']).trim(),
+    left: await directoriesLeft(),
   };
   const wanted = { recovery: 't', rows: rowsOf(source), incarnation, state: 'done', left: 'main' };
   if (JSON.stringify(seen) !== JSON.stringify(wanted)) {

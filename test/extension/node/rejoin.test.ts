@@ -146,7 +146,7 @@ describe('data that cannot follow is cloned', () => {
     await target.reaches({ phase: 'running', incarnation: 'match' }, 20_000);
     expect(forked.rowsOf(target)).toContain(lost); // what stood for the copy here
     expect(forked.rejoinSays('state')).toBe('done');
-    expect(target.exec(['ls', '17'])).toBe('main\n');
+    expect(await forked.directoriesLeft()).toBe('main');
   });
 });
 

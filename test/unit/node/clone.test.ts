@@ -125,6 +125,14 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
         true,
       ],
       [
+        'is incomplete',
+        () => {
+          node.request('clone', { data: 'incomplete' });
+        },
+        '0/4000100',
+        true,
+      ],
+      [
         'has no known position',
         () => {
           node.write(rejoinFile, 'damaged\n');
@@ -156,6 +164,13 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
       expect(reinit(...words)).toMatchObject({ status: 1, stderr: expect.stringMatching(why) as unknown });
       for (const path of ['var/run/postgresql/pgraft-node.in-place', `${volume}/cluster/copy_anew`])
         expect(node.has(path)).toBe(false);
+    });
+
+    it('is replaced by a whole reinit, if --in-place meets a rejoin that has not asked for it', () => {
+      node.write('free', '712');
+      before('psql', `[[ "$*" != *'WHERE voter'* ]] || exec echo 2 3`);
+      succeeds(reinit('in-place'));
+      expect(node.has(`${volume}/cluster/copy_anew`)).toBe(true);
     });
 
     it('R3: keeps the position of the removed data, and waits for a primary', () => {

@@ -99,6 +99,7 @@ describe('a finished copy beside data that runs', () => {
   beforeEach(() => {
     node.write(`${copy}/pgraft.source`, '7\n');
     node.write(`${copy}/system`, ownSystem);
+    writeBackup(copy);
   });
 
   it('is removed once that data streams, and no sooner', () => {
@@ -108,6 +109,14 @@ describe('a finished copy beside data that runs', () => {
       succeeds(node.call('remove_needless_copies', [], { PGRAFT_NODE_ID: '1' }));
       expect(node.has(copy)).toBe(streams === 'f');
     }
+  });
+
+  it('outlasts a crash at the beginning of the exchange', () => {
+    node.request('clone');
+    node.primary('host2');
+    const crash = 'read_rejoin; aim_at_primary; exchange_data() { exit 9; }; rejoin_by_clone';
+    expect(node.call(crash, [], { PGRAFT_NODE_ID: '1', PGRAFT_NAME: 'primary' }).status).toBe(9);
+    expect(node.has(copy)).toBe(true);
   });
 
   it('is not used by a reinit that is asked for later', () => {
