@@ -60,7 +60,7 @@ export function settingsPage(): string {
     "A server has _a machine of its own_ with `hosts` and without `memory`, if none of the machines had another cluster's server when the cluster was created. " +
       'So a restored copy beside a cluster stays small. A cluster that `7b03924` created keeps its sizes too; if a new one would get twice the buffers or more, `npm run status` prints the line for `postgresSettings`.',
     "A rewind copies all of the primary's `pg_wal`. So once that has twice the least `wal_keep_size`, a server keeps only two to four times the WAL since its last checkpoint, unless a member is away. " +
-      'Slots and the archive keep what they need. For a consumer without a slot, set `wal_keep_size`. Setting it, or `min_wal_size`, turns this off.',
+      'Slots and the archive keep what they need. For a consumer without a slot, set `wal_keep_size`. Setting it, `min_wal_size` or `max_slot_wal_keep_size` turns this off.',
     'A larger `max_wal_size` means fewer checkpoints and less WAL, but a longer replay after a crash. If you raise it, set `wal_keep_size` to the same ' +
       'and `max_slot_wal_keep_size` to four times as much. Otherwise a former primary may be cloned instead of rewound ([decision 0026](../internals/decisions/0026-a-returning-server-has-little-to-replay.md)).',
     'A deploy changes `memory` without a restart, unless it sets the first limit or lifts it. It refuses a limit of which the running buffers would take more than two thirds: set `shared_buffers` in the same deploy. ' +

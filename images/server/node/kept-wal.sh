@@ -7,15 +7,18 @@
 # written until the next look. A checkpoint that has only just begun tells nothing of the load, and lowers nothing.
 #
 # No row while wal_keep_size stands in for slots: a start drops them, so a member that is away may lack one that reaches
-# back far enough. No row either if an operator has chosen how much is kept.
+# back far enough. A standby's slots follow the primary's oldest segment, and so hold all that it has not archived
+# (decision 0028). No row either if an operator has chosen how much is kept, also by a slot.
 readonly needed_wal="
   SELECT div(greatest(
       2 * (CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - redo_lsn),
       CASE WHEN checkpoint_time > now() - interval '30 s' THEN pg_size_bytes(current_setting('wal_keep_size')) ELSE 0 END), 1048576)
     FROM pg_control_checkpoint()
    WHERE CASE WHEN pg_is_in_recovery() THEN EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')
+                AND EXISTS (SELECT FROM pg_replication_slots WHERE slot_name ~ '^pgraft_node_[0-9]+$' AND wal_status IN ('reserved', 'extended'))
               ELSE NOT EXISTS (SELECT FROM pg_replication_slots WHERE starts_with(slot_name, 'pgraft_node_') AND NOT active) END
-     AND (SELECT count(*) = 2 FROM pg_settings WHERE name IN ('wal_keep_size', 'min_wal_size') AND sourcefile LIKE '%/sized-wal.conf')"
+     AND (SELECT count(*) = 3 FROM pg_settings
+           WHERE name IN ('wal_keep_size', 'min_wal_size', 'max_slot_wal_keep_size') AND sourcefile LIKE '%/sized-wal.conf')"
 
 # kept_wal <max_wal_size> <size of pg_wal>: prints the settings. Unless PostgreSQL tells that less will do, it keeps
 # max_wal_size, within which it plans two checkpoints.

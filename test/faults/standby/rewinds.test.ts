@@ -4,6 +4,7 @@ import { checkpointAll, diverge, megabytesRewound, writeWal } from '../diverge.j
 import type { FaultServer } from '../fault-cluster.js';
 import { kill, start } from '../verbs/containers.js';
 import { whole } from '../verify.js';
+import { asSuperuser } from '../write-alone.js';
 import { becomesTrue, logs, ownCluster } from './own-cluster.js';
 
 const megabyte = 1024 * 1024;
@@ -51,13 +52,13 @@ describe('a rewind', () => {
   it('R31: that does not fit leaves the data alone, and becomes a clone that does', async () => {
     const { cluster, primary } = three();
     await checkpointAll(primary, cluster.others(primary));
-    await writeWal(await diverge(cluster, primary), 120);
+    await writeWal(await diverge(cluster, primary), 500);
     await primary.onVolume(`fallocate --length $(($(df --output=avail -B1 . | tail -1) - ${600 * megabyte})) filler`);
     await start(primary);
     await showsLimitedRate(primary, 'copies the data of');
     await whole(cluster, 90_000);
     const log = await primary.log();
-    expect(log).toMatch(/no room for a rewind \(it needs 1[2-5]\d MB, \d+ MB must stay free/);
+    expect(log).toMatch(/no room for a rewind \(it needs [5-7]\d\d MB, 128 MB must stay free/);
     expect(log).not.toMatch(/pg_rewind: |No space left on device/);
   });
 });
@@ -75,6 +76,9 @@ it('a member that is away streams on after the others have restarted, which drop
   await checkpointAll(next, [standby]);
   await checkpointAll(next, [standby]);
   await keeps(next, '256MB');
+  // so a standby also has what the primary has not archived
+  const oldest = "SELECT min(substr(name, 9)) AS name FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'";
+  expect((await asSuperuser(standby, oldest)) <= (await asSuperuser(next, oldest))).toBe(true);
   const since = new Date();
   await start(other);
   await whole(cluster, 90_000);
