@@ -5,8 +5,8 @@
 readonly progress_pattern='^ *([0-9]+)/([0-9]+) kB ' # what both print once a second with --progress
 readonly rate_window_ms=30000                        # the rate is the average of one to two of these
 
-# watch_copy <pid> <file with its output>: waits for the program's end. False as soon as the disk has less than its
-# reserve free; the program then still runs.
+# watch_copy <pid> <file with its output> [bytes of reserve]: waits for the program's end. False as soon as the disk has
+# less than its reserve free; the program then still runs.
 watch_copy() {
   local output part line='' status=0 since='' since_next=()
   exec {output}<>"$2" # the program may not have created it yet
@@ -20,7 +20,7 @@ watch_copy() {
     done
     line+="$part"
     measure_room
-    if ((free_bytes < reserve_bytes)); then
+    if ((free_bytes < ${3:-reserve_bytes})); then
       status=1
       break
     fi

@@ -3,6 +3,9 @@
 # Whether a rewind fits on the disk (R31). pg_rewind first copies what this server lacks, mostly the primary's WAL, and
 # removes files only at its end. So a file that will go makes no room for one that comes.
 
+# The least of a clone's reserves: a rewind gives most of its room back, and the clone in its place may never fit.
+readonly rewind_reserve_bytes=$((128 * 1024 * 1024))
+
 # Leaves out the two kinds of large files that pg_rewind does not copy.
 readonly source_files="
   WITH RECURSIVE entry (path, size, isdir) AS (
@@ -18,9 +21,9 @@ lack_of_room_to_rewind() {
   local growth
   growth="$(rewind_growth)"
   measure_room
-  ((free_bytes < growth + reserve_bytes)) || return 0
+  ((free_bytes < growth + rewind_reserve_bytes)) || return 0
   printf 'no room for a rewind (it needs %s MB, %s MB must stay free, and %s MB are free)' \
-    $((growth / megabyte)) $((reserve_bytes / megabyte)) $((free_bytes / megabyte))
+    $((growth / megabyte)) $((rewind_reserve_bytes / megabyte)) $((free_bytes / megabyte))
 }
 
 # rewind_growth: prints the bytes by which the primary's files exceed those of the same names here. If the primary does

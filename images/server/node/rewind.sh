@@ -174,7 +174,7 @@ watched_pg_rewind() {
   rewinder=$!
   limit_rate "$rewinder" &
   limiter=$!
-  if ! watch_copy "$rewinder" "$rewind_output_file"; then
+  if ! watch_copy "$rewinder" "$rewind_output_file" "$rewind_reserve_bytes"; then
     kill -KILL "$rewinder" 2>/dev/null || true
     untouched=''
     note "pg_rewind is stopped with $((free_bytes / megabyte)) MB free, before it fills the disk"

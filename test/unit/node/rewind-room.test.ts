@@ -31,27 +31,34 @@ afterEach(() => {
 
 describe('R31: a rewind that adds 5000 MB', () => {
   it('runs if they fit beside the reserve', () => {
-    node.write('free', '5512');
+    node.write('free', '5128');
     succeeds(node.run());
     expect(node.ran).toEqual(['recovery', 'pg_rewind']);
   });
 
-  it('otherwise becomes a clone, before the data is touched', () => {
-    node.write('free', '5511');
+  it("goes on below a clone's reserve", () => {
+    node.write('free', '6000');
+    before('pg_rewind', 'echo 128 >"$PGRAFT_ROOT/less"; /usr/bin/mv "$PGRAFT_ROOT"/{less,free}');
+    succeeds(node.run());
+    expect(node.ran).toEqual(['recovery', 'pg_rewind']);
+  });
+
+  it('becomes a clone if they do not fit, before the data is touched', () => {
+    node.write('free', '5127');
     const { stderr } = succeeds(node.run());
-    expect(stderr).toContain('no room for a rewind (it needs 5000 MB, 512 MB must stay free, and 5511 MB are free)');
+    expect(stderr).toContain('no room for a rewind (it needs 5000 MB, 128 MB must stay free, and 5127 MB are free)');
     expect(node.ran).toEqual(['pg_basebackup']);
     expect(node.started()).toBe('new');
   });
 
   it('is stopped when others fill the disk meanwhile, and the clone takes the place of its data', () => {
     node.write('free', '6000');
-    before('pg_rewind', 'echo 511 >"$PGRAFT_ROOT/less"; /usr/bin/mv "$PGRAFT_ROOT"/{less,free}; exec sleep 50');
+    before('pg_rewind', 'echo 127 >"$PGRAFT_ROOT/less"; /usr/bin/mv "$PGRAFT_ROOT"/{less,free}; exec sleep 50');
     node.program(
       'rm',
       `[[ "$*" != "-rf $PGRAFT_ROOT/${data}" ]] || echo 6000 >"$PGRAFT_ROOT/free"; exec /usr/bin/rm "$@"`,
     );
-    expect(succeeds(node.run()).stderr).toContain('pg_rewind is stopped with 511 MB free');
+    expect(succeeds(node.run()).stderr).toContain('pg_rewind is stopped with 127 MB free');
     expect(node.ran).toEqual(['recovery', 'pg_basebackup']);
     expect(node.started()).toBe('new');
   });
