@@ -4,6 +4,7 @@
 # it gets its longest timeout, and is ended here if the archive makes no progress.
 
 archive_patience=120 # seconds; after a failure, PostgreSQL's archiver rests for up to a minute
+readonly most_failed_listings=5
 
 # run_backup <options of pgBackRest>: prints its output.
 run_backup() {
@@ -26,7 +27,7 @@ backup_processes() {
 
 # watch_backup: reads the process id of pgBackRest, and then copies its output.
 watch_backup() {
-  local pid line status first='' last='' queued before
+  local pid line status first='' last='' queued before problem failed=0
   local check='INFO: check archive for [a-z ()]*([0-9A-F]{24})(:([0-9A-F]{24}))?'
   read -r pid
   while true; do
@@ -37,7 +38,7 @@ watch_backup() {
       [[ "$line" != *' INFO: '* ]] || first=''
       [[ "$line" =~ $check ]] || continue
       first="${BASH_REMATCH[1]}" last="${BASH_REMATCH[3]:-${BASH_REMATCH[1]}}"
-      queued="$(count_queued "$last")"
+      queued="$(count_queued "$last")" failed=0
     elif ((status <= 128)); then
       printf '%s' "$line"
       return
@@ -45,8 +46,16 @@ watch_backup() {
       before="$queued"
       queued="$(count_queued "$last")"
       ((queued >= before)) || continue
-      if ! has_stored "$first" "$last"; then
-        printf 'ERROR: the archive lacks WAL up to segment %s, and has taken none of it for %s s; npm run status tells why\n\n\n' "$last" "$archive_patience"
+      # At its start, pgBackRest does not say when the wait is over, so it may be copying files by now.
+      status=0
+      has_stored "$first" "$last" || status=$?
+      problem="the archive lacks WAL up to segment $last, and has taken none of it for $archive_patience s"
+      if ((status == 2)); then
+        ((++failed == most_failed_listings)) || continue
+        problem="the archived WAL could not be listed in $failed attempts"
+      fi
+      if ((status != 0)); then
+        printf 'ERROR: %s; npm run status tells why\n\n\n' "$problem"
         kill "$pid" 2>/dev/null || true
       fi
       first=''
@@ -64,17 +73,18 @@ count_queued() {
   printf '%s' "$count"
 }
 
-# has_stored <first segment> <last segment>: of one timeline. WAL that was dropped has left the queue too.
+# has_stored <first segment> <last segment>: of one timeline. WAL that was dropped has left the queue too. Status 2 if
+# the store does not tell.
 has_stored() {
   local path bytes number directory count
-  [[ "$(archive_info 2>/dev/null)" =~ '"id":"'([0-9-]+)'"' ]] || return 1
+  [[ "$(archive_info 2>/dev/null)" =~ '"id":"'([0-9-]+)'"' ]] || return 2
   path="archive/pgraft/${BASH_REMATCH[1]}"
-  bytes="$(segment_size_of "$data_dir")" || return 1
+  bytes="$(segment_size_of "$data_dir")" || return 2
   count="$(
     for ((number = 16#${1:8:8}; number <= 16#${2:8:8}; number++)); do
       printf -v directory '%s%08X' "${1:0:8}" "$number"
-      stored_segments "$path/$directory"
+      stored_segments "$path/$directory" || exit
     done | awk -v first="$1" -v last="$2" '$0 "" >= first "" && $0 "" <= last ""' | sort -u | wc -l
-  )" || return 1
+  )" || return 2
   (((count - 1) * bytes == $(segment_start "$2" "$bytes") - $(segment_start "$1" "$bytes")))
 }
