@@ -18,7 +18,7 @@ let store: Store;
 beforeAll(async () => {
   cluster = await FaultCluster.form(1, { settings: "shared_buffers = '32MB'\nwal_keep_size = '256MB'" });
   server = await cluster.primary();
-  await server.query('CREATE TABLE numbers (n int)');
+  server.node.sql('CREATE TABLE numbers (n int)', 'app');
   store = await Store.open(cluster, waiting);
 });
 saveLogsOfFailed('archive-backlog', () => cluster);
@@ -202,7 +202,7 @@ describe('a restore', () => {
     for (let timeline = 1; timeline <= 10; timeline += 1) {
       // some timelines begin and end in one segment
       if (timeline % 3 !== 0) writeSegments(4);
-      await server.query('INSERT INTO numbers VALUES ($1)', [timeline]);
+      server.node.sql(`INSERT INTO numbers VALUES (${timeline})`, 'app');
       if (timeline < 10) await promoteAgain();
     }
     await store.catchUp(deadline);
