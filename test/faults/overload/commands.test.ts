@@ -1,11 +1,12 @@
 /** What the commands make of a server that is slow, silent or full, each brought about exactly. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { watchServers } from '../../../scripts/access/sign-of-life.js';
+import { asSuperuser } from '../../../scripts/access/sql.js';
 import { readPressures } from '../../../scripts/status/pressure.js';
 import { remarksOf } from '../../../scripts/status/remarks.js';
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/shell.js';
-import { FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
+import { FaultCluster, type FaultServer } from '../fault-cluster.js';
 import { during, type Fault } from '../fault.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import { openScripts, type Scripts } from '../scripts-on.js';
@@ -39,9 +40,9 @@ async function standby(): Promise<FaultServer> {
 
 /** Each new connection waits seven seconds before its greeting is answered. */
 function slowLogins(server: FaultServer): Fault {
+  // psql waits for its login without a limit
   const alter = async (change: string) => {
-    await server.query(`ALTER SYSTEM ${change}`, [], superuser, recovery);
-    await server.query('SELECT pg_reload_conf()', [], superuser, recovery);
+    await server.exec(...asSuperuser, '--command', `ALTER SYSTEM ${change}`, '--command', 'SELECT pg_reload_conf()');
   };
   return {
     what: `logins at ${server.name} are slow`,
@@ -56,11 +57,11 @@ async function isAlive({ endpoint }: FaultServer): Promise<boolean> {
 
 describe('a slow server', () => {
   it('is waited for by the status, which says that it is slow', async () => {
-    const primary = await cluster.primary();
-    const { status, stdout, stderr } = await during(slowLogins(primary), async () => scripts.npm('status'));
+    const server = await standby();
+    const { status, stdout, stderr } = await during(slowLogins(server), async () => scripts.npm('status'));
     expect(status, stdout).toBe(0);
-    expect(stderr).toContain(`${primary.container} is slow to answer, but it runs`);
-    expect(stdout).toContain(`- ${primary.container} is slow to answer`);
+    expect(stderr).toContain(`${server.container} is slow to answer, but it runs`);
+    expect(stdout).toContain(`- ${server.container} is slow to answer`);
   });
 
   it('is waited for by a switchover', async () => {
