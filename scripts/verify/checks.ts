@@ -31,10 +31,12 @@ export interface Checks {
   readonly report: Report;
   readonly position: Position;
   readonly repairsWal: boolean;
+  readonly saveFindings: () => Promise<void>;
 }
 
 /** @returns the size of the databases, and the names of those that allow no connections */
-export async function runChecks(inspection: Inspection, sql: Sql, { docker, report, position, repairsWal }: Checks) {
+export async function runChecks(inspection: Inspection, sql: Sql, checks: Checks) {
+  const { docker, report, position, repairsWal, saveFindings } = checks;
   const step = stepsOf(inspection, report);
   const sizes = await expectWork(inspection, sql, position);
   position.spared ??= await step('headers', 'compare the files', async (progress) =>
@@ -51,13 +53,14 @@ export async function runChecks(inspection: Inspection, sql: Sql, { docker, repo
     await step('checksums', 'read the page checksums', async () => checkPages(inspection, checksums));
     position.checksums = 'done';
   }
-  for (const database of databases.filter(({ name, open }) => open && !spared.databases.includes(name))) {
+  for (const database of databases.filter(({ oid, open }) => open && !spared.catalogs.some(isIn(oid)))) {
     const { oid, name } = database;
     if (position.databases.includes(oid)) continue;
     if (position.database?.oid !== oid) position.database = { oid, begun: 0, open: {} };
     const check = {
-      spared: spared.tables.filter((one) => one.database === name).flatMap((one) => [one.oid, one.table]),
+      spared: spared.tables.filter(isIn(oid)).flatMap((one) => [one.oid, one.table]),
       position: position.database,
+      saveFindings,
       sizes: sizes.get(oid) ?? new Map<number, number>(),
     };
     await step(String(oid), `read database ${name}`, async (progress) =>
@@ -122,6 +125,11 @@ async function expectWork(inspection: Inspection, sql: Sql, { spared, checksums,
   return sizes;
 }
 
+/** By its oid: a database may be renamed between two runs. */
+function isIn(database: number): (owner: Owner) => boolean {
+  return ({ path }) => locatorOf(path).database === database;
+}
+
 /** Records what is left unread because of the damage in `found`. Every query in a database reads its catalogs. */
 function spare({ servers, gaps, limits }: Inspection, found: readonly Owner[]) {
   const why = 'a read on the primary would overwrite pages on the standbys';
@@ -136,5 +144,5 @@ function spare({ servers, gaps, limits }: Inspection, found: readonly Owner[]) {
     const problem = `it is read no further, because a catalog is damaged and ${why}`;
     for (const { container } of servers) addOnce(gaps, { server: container, ...place, problem });
   }
-  return { tables, databases };
+  return { tables, catalogs, databases };
 }

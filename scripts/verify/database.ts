@@ -21,6 +21,7 @@ export interface DatabaseCheck {
   /** The bytes of each filenode on the primary, when the run began. */
   readonly sizes: ReadonlyMap<number, number>;
   readonly progress: (line: string) => void;
+  readonly saveFindings: () => Promise<void>;
 }
 
 export async function checkDatabase(
@@ -202,6 +203,7 @@ async function checkWholeTable(site: Site, table: Table, key: number): Promise<v
     ? { ...saved, sound }
     : { oid: table.oid, file: table.file, stage: 'structure', block: 0, sound, checked: [] };
   site.position.open[key] = position;
+  const known = inspection.findings.length;
   const enter = (stage: TablePosition['stage']) => Object.assign(position, { stage, block: 0 });
   if (position.stage === 'structure') {
     progress(`structure of ${table.name}`);
@@ -214,6 +216,8 @@ async function checkWholeTable(site: Site, table: Table, key: number): Promise<v
     if (servers.includes(primary)) await compareContents(database, table, { size, standbys }, position);
     else await inspection.skip(standbys, database.subject('contents', table), 'the primary cannot read it');
   }
+  // the next checks can overwrite the evidence, and a killed run would then leave no trace of it
+  if (inspection.findings.length > known) await site.saveFindings();
   enter('indexes');
   const check = { database, schemas, size, servers };
   const unchecked = [...table.indexes, table].filter(({ oid }) => !position.checked.includes(oid));

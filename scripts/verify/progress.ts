@@ -49,6 +49,7 @@ export const progressSchema = verificationSchema.pick({ term: true, findings: tr
   /** A run starts over if it does not know the format. A new check needs a new number. */
   format: z.literal(1),
   began: z.iso.datetime(),
+  savedAt: z.iso.datetime(),
   runs: z.number(),
   /** The `at` of the cluster's last result. A later result may have findings in what this has passed. */
   follows: z.string().nullable(),
@@ -65,6 +66,9 @@ export type Sweep = z.infer<typeof sweep>;
 export type DatabasePosition = z.infer<typeof database>;
 export type TablePosition = z.infer<typeof table>;
 
+/** Milliseconds. After a longer pause, what was checked says too little about the data of today. */
+const longestPause = 24 * 3_600_000;
+
 export function firstPosition(): Position {
   return { headers: { suspects: [] }, checksums: { suspects: [] }, databases: [] };
 }
@@ -79,7 +83,9 @@ export function firstPosition(): Position {
 export function whyStartOver(
   saved: Progress,
   now: Pick<Progress, 'term' | 'data'> & { readonly follows: string | null | undefined },
+  time = Date.now(),
 ): string | undefined {
+  if (time - Date.parse(saved.savedAt) > longestPause) return 'it was stopped more than a day ago';
   if (saved.term !== now.term) return 'there was an election since';
   for (const [container, identity] of Object.entries(now.data)) {
     if (saved.data[container] === undefined) return `${container} did not take part in all of it`;

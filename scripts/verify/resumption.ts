@@ -41,6 +41,8 @@ export class Resumption {
   #published = '[]';
   #isStored = false;
   #hasWarned = false;
+  /** Saves follow each other, so that an older one never replaces a newer. */
+  #lastSave: Promise<string | undefined> = Promise.resolve(undefined);
 
   constructor(
     private readonly inspection: Inspection,
@@ -99,6 +101,11 @@ export class Resumption {
     }
   }
 
+  /** Saves now, if there are new findings. */
+  async saveFindings(): Promise<void> {
+    if (JSON.stringify(this.inspection.findings) !== this.#published) await this.#trySaving();
+  }
+
   /** A progress that stays does no harm: it does not follow the next result. */
   async discard(): Promise<void> {
     if (this.#isStored) await writeProgress(this.tools.docker, this.inspection.primary, undefined);
@@ -118,7 +125,8 @@ export class Resumption {
   }
 
   async #trySaving(): Promise<boolean> {
-    const problem = await this.#save().catch(messageOf);
+    this.#lastSave = this.#lastSave.then(async () => this.#save()).catch(messageOf);
+    const problem = await this.#lastSave;
     if (problem === undefined) return true;
     if (!this.#hasWarned) this.tools.report.note(`warning: the progress could not be saved: ${problem}`);
     this.#hasWarned = true;
@@ -135,6 +143,7 @@ export class Resumption {
       format: 1 as const,
       term: outset.term,
       began: this.#began,
+      savedAt: new Date().toISOString(),
       runs: this.#runs,
       data: Object.fromEntries(data),
       share: jobs.estimate.share,

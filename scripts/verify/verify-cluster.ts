@@ -84,7 +84,13 @@ async function inspect({ live, view, inspection, sql, keepLock }: Run, options: 
   const resumption = new Resumption(inspection, { term, servers, data, last }, tools);
   const position = await resumption.begin(sql, fresh);
   const { bytes, closed } = await resumption.saving(async () =>
-    runChecks(inspection, sql, { docker: live.docker, report, position, repairsWal }),
+    runChecks(inspection, sql, {
+      docker: live.docker,
+      report,
+      position,
+      repairsWal,
+      saveFindings: async () => resumption.saveFindings(),
+    }),
   );
   const after = await expectSameTerm();
   for (const [server, { identity }] of await factsOf(inspection)) {
