@@ -89,8 +89,10 @@ describe('PostgreSQL settings', () => {
   });
 
   it('that follow the memory and the disk are all mere defaults', () => {
-    const sized = namesIn('images/server/node/sizing.sh', /^ +setting ([a-z_.]+) /gm);
-    expect(sized).toHaveLength(5);
+    const sized = ['sizing', 'kept-wal'].flatMap((file) =>
+      namesIn(`images/server/node/${file}.sh`, /(?:^|\|\|) +setting ([a-z_.]+) /gm),
+    );
+    expect(sized).toHaveLength(6);
     expect(ownedSettings.filter(({ name }) => sized.includes(name))).toEqual([]);
   });
 
