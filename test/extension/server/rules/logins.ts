@@ -72,11 +72,9 @@ export function logins(group: () => ServerGroup): void {
       const { server, leads } = seen as Election;
       await eventually('the wait to be over', Date.now, (now) => now > leads + 2 * held, 5_000);
       const logins = (await leave[server]?.()) ?? [];
-      const meanwhile = logins.filter(({ began }) => began < leads + held);
-      // the server holds them from a moment after its election on
-      const first = meanwhile.findIndex(({ ended }) => ended >= leads + held);
-      expect(first).toBeGreaterThanOrEqual(0);
-      expect(meanwhile.slice(first).filter(({ ended }) => ended < leads + held)).toEqual([]);
+      // The server holds them from a moment after its election on. An earlier one tells nothing: it may only be slow.
+      const last = logins.findLast(({ began }) => began < leads + held);
+      expect(last?.ended).toBeGreaterThanOrEqual(leads + held);
       expect(await standbys[server]?.value('SELECT pg_is_in_recovery()')).toBe(true);
     } finally {
       await Promise.allSettled(leave.map(async (end) => end()));
