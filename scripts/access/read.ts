@@ -99,10 +99,10 @@ async function readServer(
   async function orWorker(ofSql: SqlAnswer): Promise<SqlAnswer> {
     if (!asksWorker || ofSql.postgres.accepting || ofSql.postgres.busy !== true) return ofSql;
     const { problem } = ofSql.postgres;
-    const told = await askWorker(docker, full);
-    if (told === undefined) return ofSql;
-    if (!told.isRunning) return noAnswer(`it hangs or restarts; ${problem}`);
-    return { ...told, postgres: { ...told.postgres, unqueried: problem } };
+    const ofWorker = await askWorker(docker, full);
+    if (ofWorker === undefined) return ofSql;
+    if (!ofWorker.isRunning) return noAnswer(`it hangs or restarts; ${problem}`);
+    return { ...ofWorker, postgres: { ...ofWorker.postgres, unqueried: problem } };
   }
 }
 

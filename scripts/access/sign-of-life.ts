@@ -39,8 +39,8 @@ export function watchServers(docker: Docker, prefix: string): Watcher {
       const greeted = greets(docker.engineAt(endpoint), endpoint, signal);
       const sign = async () => {
         if (await within(deadlines.greeting, 'the postmaster', greeted).catch(() => false)) return true;
-        const told = worksWithOthers(endpoint, signal).catch(() => false);
-        return Promise.race([told, greeted.then(async (has) => has || told)]);
+        const ofWorker = worksWithOthers(endpoint, signal).catch(() => false);
+        return Promise.race([ofWorker, greeted.then(async (has) => has || ofWorker)]);
       };
       try {
         return await within(deadlines.sign, 'the server', sign());

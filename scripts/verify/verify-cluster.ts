@@ -38,7 +38,7 @@ const lockSettings = { idle_session_timeout: '5min' };
 
 /** @throws AbandonedError without a primary, when it changes meanwhile, or while another verification runs */
 export async function verifyCluster(live: Live, options: VerifyOptions): Promise<Verification> {
-  const view = membersOnly(await look(live));
+  const view = membersOnly(await readExistingCluster(live));
   const { end } = options;
   const stop = new AbortController();
   const interrupt = () => {
@@ -72,7 +72,7 @@ async function inspect({ live, view, inspection, sql, keepLock }: Run, options: 
   const { primary, findings, gaps, limits } = inspection;
   const term = newestTerm(view);
   const expectSameTerm = async () => {
-    const now = await look(live);
+    const now = await readExistingCluster(live);
     // a deposed primary may have shown rows that the others never get
     if (newestTerm(now) === term) return now;
     throw new AbandonedError('there was an election meanwhile, so the servers could not be compared; run it again');
@@ -113,10 +113,6 @@ async function inspect({ live, view, inspection, sql, keepLock }: Run, options: 
   if (problem !== undefined) report.note(`warning: ${commandName('status')} will not show this result: ${problem}`);
   await resumption.discard();
   return result;
-}
-
-async function look(live: Live): Promise<ClusterView> {
-  return readExistingCluster(live);
 }
 
 /** Fits the jobs to the servers' free connections. @returns the identity of each container's data */
