@@ -3,16 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { FaultCluster, type FaultServer } from '../../test/faults/fault-cluster.js';
 import { whole } from '../../test/faults/verify.js';
 import { eventually } from '../../test/support/eventually.js';
-import { everyStandbyReplayed } from '../../test/support/missing-rows.js';
 import { mustRun } from '../../test/support/shell.js';
+import { cases, deadline, fillWithPgbench, noteRun, ratios, sizes } from '../bulk.js';
+import { chooseCases } from '../choose.js';
 import { inTurns, type Benchmark, type Series } from '../kit.js';
 
-const deadline = 3_600_000;
-/** pgbench's scale for each size, with its index. */
-const scales: Readonly<Record<string, number>> = { '100MB': 7, '1GB': 68, '10GB': 680 };
-const cases = Object.keys(scales);
-/** At smaller sizes the fixed costs of stopping and rejoining outweigh the copy. */
-const limited = { size: '10GB', ratio: 1.15 };
 const lookEvery = 50;
 const sampleEvery = 1_000;
 const bareDirectory = '/var/lib/postgresql/bare';
@@ -53,28 +48,28 @@ export const clone: Benchmark = {
   about: 'a clone until it streams, in turns with bare pg_basebackup and a start; 10GB needs 50 GB of disk',
   runs: 3,
   cases,
-  async measure({ runs, only = cases, signal }) {
+  async measure({ runs, only, signal }) {
     const series: Series[] = [];
-    for (const size of only) {
+    for (const size of chooseCases(sizes, only)) {
       const cluster = await FaultCluster.form(3, { settings: "shared_buffers = '128MB'" });
       try {
-        await fill(cluster, scales[size] ?? 0);
+        await fillWithPgbench(cluster, size);
         const results: (Result & { readonly side: Side })[] = [];
-        for (const { side } of inTurns([bare, ...clones], runs)) {
+        for (const { run, side } of inTurns([bare, ...clones], runs)) {
           signal.throwIfAborted();
-          results.push({ side, ...(await measureOnce(cluster, side)) });
+          const result = await measureOnce(cluster, side);
+          noteRun(size, run, side.name, result.seconds);
+          results.push({ side, ...result });
         }
         const of = (side: Side, figure: keyof Result) =>
           results.filter((result) => result.side === side).map((result) => result[figure]);
         const baseline = of(bare, 'seconds');
-        series.push({ what: `${size}: ${bare.name}`, unit: 's', values: baseline });
+        series.push({ what: `${size.name}: ${bare.name}`, unit: 's', values: baseline });
         for (const side of clones) {
-          const what = `${size}: ${side.name}`;
-          const ratios = of(side, 'seconds').map((seconds, run) => seconds / (baseline[run] ?? NaN));
-          const limit = size === limited.size ? { limit: { median: limited.ratio } } : {};
+          const what = `${size.name}: ${side.name}`;
           series.push(
             { what, unit: 's', values: of(side, 'seconds') },
-            { what: `${what}, by the baseline`, unit: '×', values: ratios, ...limit },
+            ratios(size, `${side.name}, by the baseline`, [of(side, 'seconds'), baseline], 1.15),
             { what: `${what}, private memory of the server`, unit: 'MB', values: of(side, 'megabytes') },
           );
         }
@@ -88,15 +83,6 @@ export const clone: Benchmark = {
 
 async function inside({ container }: FaultServer, script: string): Promise<string> {
   return (await mustRun('docker', ['exec', container, 'bash', '-ec', script], { deadline })).stdout;
-}
-
-async function fill(cluster: FaultCluster, scale: number): Promise<void> {
-  await whole(cluster, deadline);
-  const primary = await cluster.primary();
-  await inside(primary, `pgbench --initialize --quiet --scale=${scale} app`);
-  await everyStandbyReplayed(primary, cluster.others(primary), deadline);
-  // otherwise the first side would pay for the checkpoint
-  for (const server of [primary, ...cluster.others(primary)]) await inside(server, 'psql -Xqc CHECKPOINT');
 }
 
 interface Result {

@@ -3,11 +3,10 @@ import { FaultCluster, type FaultServer } from '../../test/faults/fault-cluster.
 import { Store } from '../../test/faults/store.js';
 import { ensureImage } from '../../test/support/image.js';
 import { mustRun } from '../../test/support/shell.js';
+import { cases, deadline, noteRun, ratios, sizes } from '../bulk.js';
+import { chooseCases } from '../choose.js';
 import { inTurns, type Benchmark, type Series } from '../kit.js';
 
-const deadline = 3_600_000;
-const megabytes: Readonly<Record<string, number>> = { '100MB': 100, '1GB': 1024, '10GB': 10 * 1024 };
-const cases = Object.keys(megabytes);
 /** Eight fill a page. */
 const rowsPerMegabyte = 1024;
 const rowsPerUpdate = 2048;
@@ -52,33 +51,29 @@ export const restore: Benchmark = {
   about: 'a restore with a quarter of its size in WAL, in turns with bare pgBackRest; 10GB needs 40 GB of disk',
   runs: 3,
   cases,
-  async measure({ runs, only = cases, signal }) {
+  async measure({ runs, only, signal }) {
     const series: Series[] = [];
-    for (const size of only) {
+    for (const size of chooseCases(sizes, only)) {
       const cluster = await FaultCluster.form(1, { settings: "shared_buffers = '128MB'\nautovacuum = 'off'" });
       try {
         const server = await cluster.primary();
-        const updates = await fillStore(cluster, server, megabytes[size] ?? 0);
+        const updates = await fillStore(cluster, server, size.megabytes);
         const settings = await server.exec('cat', 'cluster/backup.d/store.conf');
         const results = { pgraft: [] as Result[], bare: [] as Result[] };
-        for (const { side } of inTurns(['pgraft', 'bare'] as const, runs)) {
+        for (const { run, side } of inTurns(['pgraft', 'bare'] as const, runs)) {
           signal.throwIfAborted();
           const result = await restoreOnce(cluster, restores[side], settings);
           if (result.updates !== updates) throw new Error(`${side} restored ${result.updates} of ${updates} updates`);
+          noteRun(size, run, side, result.seconds);
           results[side].push(result);
         }
-        const ratios = results.pgraft.map(({ seconds }, run) => seconds / (results.bare[run]?.seconds ?? NaN));
+        const times = (all: readonly Result[]) => all.map(({ seconds }) => seconds);
         series.push(
           ...Object.entries(results).flatMap(([side, all]): Series[] => [
-            { what: `${size}: restore, ${side}`, unit: 's', values: all.map(({ seconds }) => seconds) },
-            { what: `${size}: peak memory, ${side}`, unit: 'MB', values: all.map(({ memory }) => memory) },
+            { what: `${size.name}: restore, ${side}`, unit: 's', values: times(all) },
+            { what: `${size.name}: peak memory, ${side}`, unit: 'MB', values: all.map(({ memory }) => memory) },
           ]),
-          {
-            what: `${size}: pgraft over bare`,
-            unit: '×',
-            values: ratios,
-            ...(size === '10GB' && { limit: { median: 1.15 } }),
-          },
+          ratios(size, 'pgraft over bare', [times(results.pgraft), times(results.bare)], 1.15),
         );
       } finally {
         cluster.remove();

@@ -7,18 +7,13 @@ import { whole } from '../../test/faults/verify.js';
 import { eventually } from '../../test/support/eventually.js';
 import { everyStandbyReplayed } from '../../test/support/missing-rows.js';
 import { mustRun } from '../../test/support/shell.js';
+import { cases, deadline, fillWithPgbench, noteRun, ratios, sizes, type Size } from '../bulk.js';
 import { chooseCases } from '../choose.js';
-import { inTurns, type Benchmark, type Series } from '../kit.js';
+import type { Benchmark, Series } from '../kit.js';
 import { imageOfRevision } from '../outage/revision-image.js';
-import { summarize } from '../statistics.js';
 
-const deadline = 3_600_000;
-/** pgbench's scale, and the megabytes of WAL before each rewind. */
-const cases = [
-  { name: '100MB', scale: 7, wal: 200 },
-  { name: '1GB', scale: 68, wal: 5_120 },
-  { name: '10GB', scale: 680, wal: 5_120 },
-];
+/** Before each rewind. The smallest size is for a quick trial. */
+const megabytesOfWal = ({ megabytes }: Size) => (megabytes < 1024 ? 200 : 5_120);
 /** A server lowers wal_keep_size 30 to 40 s after a checkpoint; real ones are five minutes apart. */
 const betweenCheckpoints = 45_000;
 const moments = [
@@ -28,73 +23,65 @@ const moments = [
 const units = { time: 's', copied: 'MB', memory: 'MB' } as const;
 
 type Figures = Record<keyof typeof units, number>;
+type Result = Figures & { readonly moment: string };
 
 export const rewind: Benchmark = {
   name: 'rewind',
   about: "a former primary's rewind after much WAL, beside another revision's (--beside); 10GB needs 50 GB of disk",
   runs: 3,
-  cases: cases.map(({ name }) => name),
+  cases,
   heeds: ['beside'],
   async measure({ runs, only, beside = '7b03924', signal }) {
     const { commit, tag } = await imageOfRevision(beside);
     const series: Series[] = [];
-    for (const one of chooseCases(cases, only)) {
-      const own = { label: 'this checkout', image: undefined, results: [] as Figures[][] };
-      const other = { label: commit, image: tag, results: [] as Figures[][] };
-      for (const { run, side } of inTurns([own, other], runs)) {
-        signal.throwIfAborted();
-        console.error(`  ${run}: ${side.label}: ${one.name}`);
-        side.results.push(await measureCluster(one, side.image, signal));
-      }
-      for (const [index, { what, limit }] of moments.entries()) {
-        const values = ({ results }: typeof own | typeof other, figure: keyof Figures) =>
-          results.flatMap((figures) => figures[index]?.[figure] ?? []);
-        const name = `${one.name}, ${what}`;
+    for (const size of chooseCases(sizes, only)) {
+      const own = await measureSide({ label: 'this checkout', image: undefined }, size, runs, signal);
+      const other = await measureSide({ label: commit, image: tag }, size, runs, signal);
+      for (const { what, limit } of moments) {
+        const values = (results: readonly Result[], figure: keyof Figures) =>
+          results.filter(({ moment }) => moment === what).map((result) => result[figure]);
         for (const figure of ['time', 'copied', 'memory'] as const) {
-          for (const side of [own, other]) {
-            series.push({
-              what: `${name}, ${figure}: ${side.label}`,
-              unit: units[figure],
-              values: values(side, figure),
-            });
-          }
+          const name = `${size.name}: ${what}, ${figure}`;
+          series.push(
+            { what: `${name}: this checkout`, unit: units[figure], values: values(own, figure) },
+            { what: `${name}: ${commit}`, unit: units[figure], values: values(other, figure) },
+          );
         }
-        series.push({
-          what: `${name}, time over ${commit}`,
-          unit: '×',
-          ...(limit !== undefined && one.name === '10GB' && { limit }),
-          values: [summarize(values(own, 'time')).median / summarize(values(other, 'time')).median],
-        });
+        series.push(ratios(size, `${what}, time over ${commit}`, [values(own, 'time'), values(other, 'time')], limit));
       }
     }
     return series;
   },
 };
 
-/** One cluster at a time, because the WAL limits follow the free space. @returns the figures of each moment */
-async function measureCluster(
-  { scale, wal }: (typeof cases)[number],
-  image: string | undefined,
+/** One cluster at a time, because the WAL limits follow the free space. */
+async function measureSide(
+  { label, image }: { readonly label: string; readonly image: string | undefined },
+  size: Size,
+  runs: number,
   signal: AbortSignal,
-): Promise<Figures[]> {
+): Promise<Result[]> {
   const cluster = await FaultCluster.form(3, { image, settings: "shared_buffers = '128MB'" });
   try {
-    await whole(cluster, deadline);
-    const pgbench = ['pgbench', '--initialize', '--quiet', `--scale=${scale}`, 'app'];
-    await mustRun('docker', ['exec', (await cluster.primary()).container, ...pgbench], { deadline });
-    const results: Figures[] = [];
-    for (const { checkpoints } of moments) {
-      const primary = await cluster.primary();
-      const standbys = cluster.others(primary);
-      await checkpointAll(primary, standbys); // or it is not rewound (R19)
-      await writeWal(primary, wal);
-      await everyStandbyReplayed(primary, standbys, deadline);
-      for (let done = 0; done < checkpoints; done += 1) {
-        if (done > 0) await sleep(betweenCheckpoints, undefined, { signal });
-        await checkpointAll(primary, standbys);
+    await fillWithPgbench(cluster, size);
+    const results: Result[] = [];
+    for (let run = 1; run <= runs; run += 1) {
+      for (const { what, checkpoints } of moments) {
+        signal.throwIfAborted();
+        const primary = await cluster.primary();
+        const standbys = cluster.others(primary);
+        await checkpointAll(primary, standbys); // or it is not rewound (R19)
+        await writeWal(primary, megabytesOfWal(size));
+        await everyStandbyReplayed(primary, standbys, deadline);
+        for (let done = 0; done < checkpoints; done += 1) {
+          if (done > 0) await sleep(betweenCheckpoints, undefined, { signal });
+          await checkpointAll(primary, standbys);
+        }
+        const figures = await measureRewind(primary, await diverge(cluster, primary));
+        noteRun(size, run, `${label}, ${what}, ${figures.copied} MB`, figures.time);
+        results.push({ moment: what, ...figures });
+        await whole(cluster, deadline);
       }
-      results.push(await measureRewind(primary, await diverge(cluster, primary)));
-      await whole(cluster, deadline);
     }
     return results;
   } finally {

@@ -1,4 +1,5 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
+import { addressOf } from '../../cluster/endpoints.js';
 import { readVerification } from '../access/verification-record.js';
 import { readAccessProblems } from './access.js';
 import { readBackups } from './backups.js';
@@ -78,7 +79,7 @@ function sparingBusy(sql: Sql, { nodes }: ClusterView): Sql {
   return {
     ...sql,
     async query(endpoint, ...question) {
-      const node = nodes.find((one) => one.endpoint?.host === endpoint.host && one.endpoint.port === endpoint.port);
+      const node = nodes.find((one) => one.endpoint !== undefined && addressOf(one.endpoint) === addressOf(endpoint));
       const why = node && whyBusy(node);
       if (why !== undefined) throw new Error(why);
       return sql.query(endpoint, ...question);
