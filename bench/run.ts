@@ -72,9 +72,10 @@ await main(async () => {
   } catch (error) {
     if (!interruption.signal.aborted) throw error;
   } finally {
+    // also when a later benchmark has failed
+    if (results.length > 0) console.log(options.json === true ? json(results) : table(results));
     await cluster.release();
   }
-  if (results.length > 0) console.log(options.json === true ? json(results) : table(results));
   if (interruption.signal.aborted) return 130;
   return results.every((result) => isWithin(result) !== false) ? 0 : 1;
 });

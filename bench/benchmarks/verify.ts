@@ -12,6 +12,8 @@ import { inTurns, type Benchmark, type Series } from '../kit.js';
 
 const gigabyte = 1024 ** 3;
 const sampleEvery = 1_000;
+/** Every run is to read the same WAL, and the baseline cannot cope with a segment that a checkpoint removes. */
+const settings = "shared_buffers = '128MB'\nwal_keep_size = '1GB'\ncheckpoint_timeout = '1d'";
 
 export const verify: Benchmark = {
   name: 'verify',
@@ -21,7 +23,7 @@ export const verify: Benchmark = {
   async measure({ runs, only, signal }) {
     const series: Series[] = [];
     for (const size of chooseCases(sizes, only)) {
-      const cluster = await FaultCluster.form(3, { settings: "shared_buffers = '128MB'" });
+      const cluster = await FaultCluster.form(3, { settings });
       const scripts = openCheckout(cluster);
       try {
         await fillWithPgbench(cluster, size);
