@@ -51,7 +51,7 @@ describe('a cluster with backups', () => {
     expect(refused.stderr).toContain('no server was changed: the backup store cannot be used');
   });
 
-  it('gets them by a reload: no server is replaced, and the first one is made at once', async () => {
+  it('gets them by a reload: no server is replaced, and the deploy waits for the first one', async () => {
     const running = async () => dockerLines('ps', '--quiet', '--filter', `label=pgraft.cluster=${project.prefix}`);
     const before = await running();
     project.configure(context);
@@ -61,8 +61,7 @@ describe('a cluster with backups', () => {
     expect(changed.status, changed.output).toBe(0);
     expect(changed.output).toContain('backups are encrypted: keep a copy of');
     expect(await running()).toEqual(before);
-    const status = async () => (await project.npm('status')).stdout;
-    await eventually('the first backup', status, (page) => /Last backup: .* ago/.test(page), 120_000);
+    expect((await project.npm('status')).stdout).toMatch(/Last backup: .* ago/);
     expect((await project.npm('plan')).status).toBe(0);
   });
 

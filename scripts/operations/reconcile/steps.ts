@@ -10,6 +10,7 @@ import { enforceCertificates } from '../access/client-authorities.js';
 import { enforceAccess } from '../access/enforce.js';
 import { changeArchives } from '../backups/archive-record.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
+import { awaitFirstBackup } from '../backups/first-backup.js';
 import { sealArchives } from '../backups/seal-archives.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { updateCredentialsAuthority } from '../clients/write-credentials.js';
@@ -52,6 +53,7 @@ export const steps: readonly Step[] = [
   // Join has it too, because restored data may have other certificates than the rules that came with it
   { name: 'certificates', hooks: ['join', 'catalog'], run: enforceCertificates },
   { name: 'images', hooks: ['version'], run: images },
+  { name: 'first backup', hooks: ['version'], run: firstBackup },
 ];
 
 /** A repair by a newer program must not lock out the version that deploys the cluster. */
@@ -122,4 +124,10 @@ async function catalog({ cluster, catalog: declared, docker, report, withLive }:
 /** Only the program that has deployed the cluster knows its companions' images. */
 async function images({ cluster, storedBy, docker, report }: Run): Promise<void> {
   if (storedBy === undefined) await removeOldImages(cluster, docker, report);
+}
+
+/** Only in a deploy: the status that ends a `start` shows a backup that is still to come. */
+async function firstBackup({ cluster: { backup }, hook, report, withLive }: Run): Promise<void> {
+  if (hook === undefined || backup === undefined || backup.schedule === 'never') return;
+  await withLive(async (live) => awaitFirstBackup(live, report));
 }
