@@ -12,13 +12,13 @@ import { chooseCases } from '../choose.js';
 import type { Benchmark, Series } from '../kit.js';
 import { imageOfRevision } from '../outage/revision-image.js';
 
-/** Before each rewind. The smallest size is for a quick trial. */
+/** In each run. The smallest size is for a quick trial. */
 const megabytesOfWal = ({ megabytes }: Size) => (megabytes < 1024 ? 200 : 5_120);
 /** A server lowers wal_keep_size 30 to 40 s after a checkpoint; real ones are five minutes apart. */
 const betweenCheckpoints = 45_000;
 const moments = [
-  { what: 'three checkpoints after the writes', checkpoints: 3, limit: 0.5 },
   { what: 'straight after the writes', checkpoints: 0 },
+  { what: 'three checkpoints later', checkpoints: 3 },
 ];
 const units = { time: 's', copied: 'MB', memory: 'MB' } as const;
 
@@ -37,7 +37,7 @@ export const rewind: Benchmark = {
     for (const size of chooseCases(sizes, only)) {
       const own = await measureSide({ label: 'this checkout', image: undefined }, size, runs, signal);
       const other = await measureSide({ label: commit, image: tag }, size, runs, signal);
-      for (const { what, limit } of moments) {
+      for (const { what } of moments) {
         const values = (results: readonly Result[], figure: keyof Figures) =>
           results.filter(({ moment }) => moment === what).map((result) => result[figure]);
         for (const figure of ['time', 'copied', 'memory'] as const) {
@@ -47,7 +47,7 @@ export const rewind: Benchmark = {
             { what: `${name}: ${commit}`, unit: units[figure], values: values(other, figure) },
           );
         }
-        series.push(ratios(size, `${what}, time over ${commit}`, [values(own, 'time'), values(other, 'time')], limit));
+        series.push(ratios(size, `${what}, time over ${commit}`, [values(own, 'time'), values(other, 'time')], 0.5));
       }
     }
     return series;
@@ -70,9 +70,11 @@ async function measureSide(
         signal.throwIfAborted();
         const primary = await cluster.primary();
         const standbys = cluster.others(primary);
-        await checkpointAll(primary, standbys); // or it is not rewound (R19)
-        await writeWal(primary, megabytesOfWal(size));
-        await everyStandbyReplayed(primary, standbys, deadline);
+        if (checkpoints === 0) {
+          await checkpointAll(primary, standbys); // or it is not rewound (R19)
+          await writeWal(primary, megabytesOfWal(size));
+          await everyStandbyReplayed(primary, standbys, deadline);
+        }
         for (let done = 0; done < checkpoints; done += 1) {
           if (done > 0) await sleep(betweenCheckpoints, undefined, { signal });
           await checkpointAll(primary, standbys);

@@ -20,7 +20,13 @@ export async function awaitFirstBackup(live: Live, report: Report): Promise<void
     report.note(line);
   };
   try {
-    await waitUntil('the first backup', async () => hasBackup(live), { deadline, every: 1_000, fix, clock: live.clock, progress });
+    await waitUntil('the first backup', async () => hasBackup(live), {
+      deadline,
+      every: 1_000,
+      fix,
+      clock: live.clock,
+      progress,
+    });
   } catch (error) {
     report.note(`warning: nothing can be restored without a backup: ${messageOf(error)}`);
   }
@@ -34,5 +40,7 @@ async function hasBackup(live: Live): Promise<ProbeResult<true>> {
   const { made, underWay, failure } = backups;
   if (made.length > 0) return found(true);
   if (failure !== undefined) throw new UserError(`the first one has failed: ${failure}`);
-  return notYet(underWay === undefined ? 'not begun' : `${sizeText(underWay.copied)} of ${sizeText(underWay.size)} copied`);
+  return notYet(
+    underWay === undefined ? 'not begun' : `${sizeText(underWay.copied)} of ${sizeText(underWay.size)} copied`,
+  );
 }
