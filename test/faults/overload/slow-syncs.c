@@ -36,7 +36,17 @@ delay(void)
 		continue;
 }
 
-/* libraft appends through the kernel's AIO to a file with O_DSYNC, and turns to a thread if the kernel would wait. */
+/*
+ * libraft appends through the kernel's AIO to a file with O_DSYNC, and turns to a thread if the kernel would wait. The
+ * kernel says so in the request's result, and never in that of io_submit(). An append, which has an eventfd, takes
+ * either. The probe at libraft's start does not, and is only delayed.
+ */
+static bool
+is_refused(const struct iocb *request)
+{
+	return (request->aio_rw_flags & RWF_NOWAIT) != 0 && (request->aio_flags & IOCB_FLAG_RESFD) != 0;
+}
+
 long
 syscall(long number, ...)
 {
@@ -48,7 +58,7 @@ syscall(long number, ...)
 	for (int i = 0; i < 6; i++)
 		a[i] = va_arg(list, long);
 	va_end(list);
-	if (number == SYS_io_submit && is_slow() && ((*(struct iocb **) a[2])->aio_rw_flags & RWF_NOWAIT) != 0)
+	if (number == SYS_io_submit && is_slow() && is_refused(*(struct iocb **) a[2]))
 	{
 		errno = EAGAIN;
 		return -1;
