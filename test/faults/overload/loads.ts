@@ -58,10 +58,16 @@ export function connectionStorm(server: FaultServer, count: number): Fault {
   let ended: Promise<unknown> = Promise.resolve();
   const client = async () => {
     while (rages) {
-      await server.query('SELECT pg_sleep(5)', [], application, deadline).catch(async (error: unknown) => {
+      // without a timeout: hundreds of logins at once would all run into it, and none would reach the server's limit
+      const session = new pg.Client({ ...server.endpoint, ...application }).on('error', () => undefined);
+      try {
+        await session.connect();
+        await session.query('SELECT pg_sleep(5)');
+      } catch (error) {
         if (codeOf(error) === tooManyConnections) refusals += 1;
         await sleep(100);
-      });
+      }
+      await session.end();
     }
   };
   const what = `a storm of connections on ${server.name}`;
