@@ -1,13 +1,14 @@
 /** Waits for an archive's first backup. The primary needs some seconds to begin it, and each failover puts it off. */
 import { commandName } from '../../../base/commands.mjs';
 import type { Live } from '../../access/open.js';
-import { readCluster } from '../../access/read.js';
+import { readExistingCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { readBackups } from '../../status/backups.js';
 import { sizeText } from '../../status/format.js';
+import { backupServer, readBackupsOf } from './make-backup.js';
 
 /** The backup of a large database takes hours, and goes on without the deploy. */
 const deadline = 60_000;
@@ -20,6 +21,8 @@ export async function awaitFirstBackup(live: Live, report: Report): Promise<void
     report.note(line);
   };
   try {
+    // from the store: a server that has just been replaced has not read its list yet
+    if ((await readBackupsOf(live, await backupServer(live))).made.length > 0) return;
     await waitUntil('the first backup', async () => hasBackup(live), {
       deadline,
       every: 1_000,
@@ -28,13 +31,13 @@ export async function awaitFirstBackup(live: Live, report: Report): Promise<void
       progress,
     });
   } catch (error) {
-    report.note(`warning: nothing can be restored without a backup: ${messageOf(error)}`);
+    report.note(`warning: no backup was found, and nothing can be restored without one: ${messageOf(error)}`);
   }
 }
 
 async function hasBackup(live: Live): Promise<ProbeResult<true>> {
-  const endpoint = primaryOf(await readCluster(live, { askEntryPoint: false }))?.endpoint;
-  if (endpoint === undefined) return notYet('no server accepts writes');
+  const endpoint = primaryOf(await readExistingCluster(live, { askEntryPoint: false }))?.endpoint;
+  if (endpoint === undefined || live.sql === undefined) return notYet('no server accepts writes');
   const backups = await readBackups(live.sql, endpoint, queryDeadline);
   if (backups === undefined) return notYet('the primary has not told of its backups');
   const { made, underWay, failure } = backups;
