@@ -51,17 +51,23 @@ describe('a cluster with backups', () => {
     expect(refused.stderr).toContain('no server was changed: the backup store cannot be used');
   });
 
-  it('gets them by a reload: no server is replaced, and the deploy waits for the first one', async () => {
+  it('gets them by a reload: no server is replaced, and the deploy warns if the first one takes long', async () => {
     const running = async () => dockerLines('ps', '--quiet', '--filter', `label=pgraft.cluster=${project.prefix}`);
     const before = await running();
     project.configure(context);
     const planned = await project.npm('plan');
     expect(planned.stdout).toContain('**Backups**: turned on, to a volume of this machine');
-    const changed = await project.start();
+    // a backup begins with a checkpoint
+    const primary = project.container(await project.primary());
+    const signal = async (name: string) => docker('exec', primary, 'pkill', `-${name}`, '--full', ': checkpointer');
+    await signal('STOP');
+    const changed = await project.start().finally(async () => signal('CONT'));
     expect(changed.status, changed.output).toBe(0);
     expect(changed.output).toContain('backups are encrypted: keep a copy of');
+    expect(changed.output).toMatch(/warning: no backup was found, .* waited 1m/);
     expect(await running()).toEqual(before);
-    expect((await project.npm('status')).stdout).toMatch(/Last backup: .* ago/);
+    const status = async () => (await project.npm('status')).stdout;
+    await eventually('the first backup', status, (page) => /Last backup: .* ago/.test(page), 120_000);
     expect((await project.npm('plan')).status).toBe(0);
   });
 

@@ -54,8 +54,7 @@ describe('a cluster of three with backups', () => {
 
   it('is deployed by npm start, and makes its first backup', async () => {
     expectStarted(await project.start(), size);
-    const status = async () => (await project.npm('status')).stdout;
-    await eventually('the first backup', status, (page) => /Last backup: .* ago/.test(page), deadline);
+    expect((await project.npm('status')).stdout).toMatch(/Last backup: .* ago/);
     await expectAgreement(project, size);
   });
 
