@@ -4,7 +4,7 @@ import { FaultCluster, type FaultServer } from '../../test/faults/fault-cluster.
 import { whole } from '../../test/faults/verify.js';
 import { eventually } from '../../test/support/eventually.js';
 import { mustRun } from '../../test/support/shell.js';
-import { cases, deadline, fillWithPgbench, noteRun, ratios, sizes } from '../bulk.js';
+import { cases, deadline, fill, noteRun, ratios, sizes } from '../bulk.js';
 import { chooseCases } from '../choose.js';
 import { inTurns, type Benchmark, type Series } from '../kit.js';
 
@@ -53,7 +53,7 @@ export const clone: Benchmark = {
     for (const size of chooseCases(sizes, only)) {
       const cluster = await FaultCluster.form(3, { settings: "shared_buffers = '128MB'" });
       try {
-        await fillWithPgbench(cluster, size);
+        await fill(cluster, size);
         const results: (Result & { readonly side: Side })[] = [];
         for (const { run, side } of inTurns([bare, ...clones], runs)) {
           signal.throwIfAborted();

@@ -3,15 +3,11 @@ import { FaultCluster, type FaultServer } from '../../test/faults/fault-cluster.
 import { Store } from '../../test/faults/store.js';
 import { ensureImage } from '../../test/support/image.js';
 import { mustRun } from '../../test/support/shell.js';
-import { cases, deadline, noteRun, ratios, sizes } from '../bulk.js';
+import { cases, deadline, inApp, noteRun, ratios, sizes, wideRows, type Size } from '../bulk.js';
 import { chooseCases } from '../choose.js';
 import { inTurns, type Benchmark, type Series } from '../kit.js';
 
-/** Eight fill a page. */
-const rowsPerMegabyte = 1024;
 const rowsPerUpdate = 2048;
-/** Half of a row cannot be compressed. */
-const payload = `${[1, 2, 3, 4, 5, 6, 7, 8].map((n) => `sha512(int8send(i * 8 + ${n}))`).join(' || ')}, repeat('x', 440)`;
 const data = '/var/lib/postgresql/17/main.restored';
 const control = `pg_ctl --silent --timeout 3600 --log /tmp/log --pgdata ${data}`;
 const plainServer = '-c listen_addresses= -c shared_preload_libraries= -c archive_mode=off';
@@ -57,7 +53,7 @@ export const restore: Benchmark = {
       const cluster = await FaultCluster.form(1, { settings: "shared_buffers = '128MB'\nautovacuum = 'off'" });
       try {
         const server = await cluster.primary();
-        const updates = await fillStore(cluster, server, size.megabytes);
+        const updates = await fillStore(cluster, server, size);
         const settings = await server.exec('cat', 'cluster/backup.d/store.conf');
         const results = { pgraft: [] as Result[], bare: [] as Result[] };
         for (const { run, side } of inTurns(['pgraft', 'bare'] as const, runs)) {
@@ -84,17 +80,14 @@ export const restore: Benchmark = {
 };
 
 /** @returns how many rows were updated after the backup */
-async function fillStore(cluster: FaultCluster, server: FaultServer, size: number): Promise<number> {
-  const sql = async (text: string) =>
-    (await mustRun('docker', ['exec', server.container, 'psql', '-XAtqc', text, 'app'], { deadline })).stdout.trim();
-  await sql('CREATE TABLE bulk (id bigint PRIMARY KEY, updates int, noise bytea, filler text)');
-  await sql(`INSERT INTO bulk SELECT i, 0, ${payload} FROM generate_series(1::bigint, ${size * rowsPerMegabyte}) i`);
-  await sql('VACUUM FREEZE bulk');
+async function fillStore(cluster: FaultCluster, server: FaultServer, size: Size): Promise<number> {
+  const sql = async (text: string) => inApp(server, text);
+  await wideRows(server, size);
   const store = await Store.open(cluster);
   await sql(`DO $$
     DECLARE began pg_lsn := pg_current_wal_insert_lsn(); done bigint := 0;
     BEGIN
-      WHILE pg_current_wal_insert_lsn() - began < ${(size / 4) * 1024 ** 2} LOOP
+      WHILE pg_current_wal_insert_lsn() - began < ${(size.megabytes / 4) * 1024 ** 2} LOOP
         UPDATE bulk SET updates = updates + 1 WHERE id > done AND id <= done + ${rowsPerUpdate};
         done := done + ${rowsPerUpdate};
         COMMIT;

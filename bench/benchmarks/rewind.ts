@@ -7,7 +7,7 @@ import { whole } from '../../test/faults/verify.js';
 import { eventually } from '../../test/support/eventually.js';
 import { everyStandbyReplayed } from '../../test/support/missing-rows.js';
 import { mustRun } from '../../test/support/shell.js';
-import { cases, deadline, fillWithPgbench, noteRun, ratios, sizes, type Size } from '../bulk.js';
+import { cases, deadline, fill, noteRun, ratios, sizes, type Size } from '../bulk.js';
 import { chooseCases } from '../choose.js';
 import type { Benchmark, Series } from '../kit.js';
 import { imageOfRevision } from '../outage/revision-image.js';
@@ -63,7 +63,7 @@ async function measureSide(
 ): Promise<Result[]> {
   const cluster = await FaultCluster.form(3, { image, settings: "shared_buffers = '128MB'" });
   try {
-    await fillWithPgbench(cluster, size);
+    await fill(cluster, size);
     const results: Result[] = [];
     for (let run = 1; run <= runs; run += 1) {
       for (const { what, checkpoints } of moments) {

@@ -6,7 +6,7 @@ import { FaultCluster, type FaultServer } from '../../test/faults/fault-cluster.
 import { openCheckout } from '../../test/faults/verification/run-verify.js';
 import { mustRun } from '../../test/support/shell.js';
 import { bareChecks } from '../bare-checks.js';
-import { cases, deadline, fillWithPgbench, noteRun, ratios, sizes } from '../bulk.js';
+import { deadline, fill, narrowRows, noteRun, ratios, sizes, wideRows } from '../bulk.js';
 import { chooseCases } from '../choose.js';
 import { inTurns, type Benchmark, type Series } from '../kit.js';
 
@@ -15,18 +15,22 @@ const sampleEvery = 1_000;
 /** Every run is to read the same WAL, and the baseline cannot cope with a segment that a checkpoint removes. */
 const settings = "shared_buffers = '128MB'\nwal_keep_size = '1GB'\ncheckpoint_timeout = '1d'";
 
+/** The checks take their time by rows more than by bytes. */
+const narrow = { name: '1GB-narrow', megabytes: 1024 };
+const cases = [...sizes, narrow];
+
 export const verify: Benchmark = {
   name: 'verify',
-  about: "npm run verify on three idle servers with pgbench's tables, beside bare SQL; 10GB needs 40 GB of disk",
+  about: 'npm run verify on three idle servers, beside bare SQL; 10GB needs 40 GB of disk',
   runs: 3,
-  cases,
+  cases: cases.map(({ name }) => name),
   async measure({ runs, only, signal }) {
     const series: Series[] = [];
-    for (const size of chooseCases(sizes, only)) {
+    for (const size of chooseCases(cases, only)) {
       const cluster = await FaultCluster.form(3, { settings });
       const scripts = openCheckout(cluster);
       try {
-        await fillWithPgbench(cluster, size);
+        await fill(cluster, size, size === narrow ? narrowRows : wideRows);
         const gigabytes = await gigabytesOn(await cluster.primary());
         const results: Awaited<ReturnType<typeof measureOnce>>[] = [];
         const times = { verify: [] as number[], bare: [] as number[] };
