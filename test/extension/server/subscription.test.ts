@@ -103,6 +103,37 @@ it('nor when the wait for the standby is cancelled, or the worker is terminated 
   }
 });
 
+it('nor of a streamed transaction, which no parallel worker applies', async () => {
+  const { primary, standbys } = await serving(group, 20_000);
+  const worker = () => primary.value("SELECT min(pid) FROM pg_stat_subscription WHERE subname = 'fed'");
+  publisher(primary, 'ALTER SYSTEM SET debug_logical_replication_streaming = immediate');
+  publisher(primary, 'SELECT pg_reload_conf()');
+  const before = await worker();
+  // `binary` restarts the worker also where `parallel` is the default
+  await primary.query('ALTER SUBSCRIPTION fed SET (streaming = parallel, binary = true)');
+  await eventually('a new worker', worker, (pid) => typeof pid === 'number' && pid !== before, 20_000);
+  // a reload must not bring the parallel workers back
+  await primary.query('SELECT pg_reload_conf()');
+  publisher(primary, 'INSERT INTO fed VALUES (4)');
+  const rows = () => primary.value('SELECT count(*) FROM fed');
+  await eventually('the streamed row', rows, (count) => count === 4, 20_000);
+  const receivers = StoppedReceivers.at(standbys);
+  try {
+    publisher(primary, 'INSERT INTO fed VALUES (5)');
+    const end = publisher(primary, 'SELECT pg_current_wal_flush_lsn()');
+    const waiting = () => primary.value("SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
+    const first = await eventually('a worker to wait', waiting, Boolean, 5_000);
+    const type = await primary.value('SELECT backend_type FROM pg_stat_activity WHERE pid = $1', [first]);
+    await primary.value('SELECT pg_terminate_backend($1)', [first]);
+    await eventually('the next worker to wait', waiting, (pid) => pid !== undefined && pid !== first, 20_000);
+    const reported = `SELECT confirmed_flush_lsn >= '${end}' FROM pg_replication_slots WHERE slot_name = 'fed'`;
+    expect([type, publisher(primary, reported)]).toEqual(['logical replication apply worker', 'f']);
+  } finally {
+    receivers.resume();
+  }
+  await eventually('the last row', rows, (count) => count === 5, 20_000);
+});
+
 it('a publisher that is busy for long is not taken for dead', async () => {
   const { primary } = await serving(group, 20_000);
   const sender = "'^postgres: walsender .* START_REPLICATION'";

@@ -7,6 +7,9 @@
  * resend them.  So apply workers always wait for the standbys, and exit before reporting if that wait is interrupted.
  * A new worker starts by confirming all earlier changes, so it first waits for those.
  *
+ * No parallel workers are started: their leader would report a commit whose wait was interrupted.  It applies a
+ * streamed transaction itself instead.
+ *
  * Workers also get a longer wal_receiver_timeout.  The cluster's value is meant for its own servers, and would expire
  * while a publisher decodes a long transaction that sends nothing.
  */
@@ -15,6 +18,7 @@
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "miscadmin.h"
+#include "replication/logicallauncher.h"
 #include "replication/logicalworker.h"
 #include "replication/walreceiver.h"
 #include "utils/guc_tables.h"
@@ -27,6 +31,7 @@
 
 static GucEnumCheckHook check_before;
 static GucIntCheckHook check_timeout_before;
+static GucIntCheckHook check_parallel_before;
 
 static int
 receiver_timeout(int timeout)
@@ -41,6 +46,14 @@ check_receiver_timeout(int *value, void **extra, GucSource source)
 	return check_timeout_before == NULL || check_timeout_before(value, extra, source);
 }
 
+static bool
+check_parallel_workers(int *value, void **extra, GucSource source)
+{
+	if (IsLogicalWorker())
+		*value = 0;
+	return check_parallel_before == NULL || check_parallel_before(value, extra, source);
+}
+
 /* Every apply worker sets synchronous_commit at startup, which runs this hook. */
 static bool
 check_synchronous_commit(int *value, void **extra, GucSource source)
@@ -48,6 +61,8 @@ check_synchronous_commit(int *value, void **extra, GucSource source)
 	if (IsLogicalWorker() && *value < SYNCHRONOUS_COMMIT_REMOTE_FLUSH)
 		*value = SYNCHRONOUS_COMMIT_REMOTE_FLUSH;
 	wal_receiver_timeout = receiver_timeout(wal_receiver_timeout);
+	if (IsLogicalWorker())
+		max_parallel_apply_workers_per_subscription = 0;
 	return check_before == NULL || check_before(value, extra, source);
 }
 
@@ -56,11 +71,15 @@ pgraft_subscriptions_guard(void)
 {
 	struct config_enum *setting = (struct config_enum *) find_option("synchronous_commit", false, false, ERROR);
 	struct config_int *timeout = (struct config_int *) find_option("wal_receiver_timeout", false, false, ERROR);
+	struct config_int *parallel =
+		(struct config_int *) find_option("max_parallel_apply_workers_per_subscription", false, false, ERROR);
 
 	check_before = setting->check_hook;
 	setting->check_hook = check_synchronous_commit;
 	check_timeout_before = timeout->check_hook;
 	timeout->check_hook = check_receiver_timeout;
+	check_parallel_before = parallel->check_hook;
+	parallel->check_hook = check_parallel_workers;
 }
 
 void
