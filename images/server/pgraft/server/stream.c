@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "postmaster/interrupt.h"
 #include "replication/walsender.h"
 #include "storage/ipc.h"
 #include "storage/proc.h"
@@ -96,6 +97,8 @@ claim_name(const char *name)
 
 	on_shmem_exit(release_name, (Datum) 0);
 	pg_atomic_exchange_u64(&pgraft_shared->processes[MyProcNumber].member, own);
+	/* The role worker has not signalled this process for a file that it wrote before (R12). */
+	ConfigReloadPending = true;
 	for (int i = 0; i < pgraft_process_slots(); i++)
 		if (i != MyProcNumber && pg_atomic_read_u64(&pgraft_shared->processes[i].member) == own)
 			ereport(FATAL, errcode(ERRCODE_OBJECT_IN_USE), errmsg("\"%s\" streams from this server already", name),

@@ -48,6 +48,27 @@ next_generation(void)
 	return generation;
 }
 
+/*
+ * A stream that does not count yet must reload before it does.  The postmaster signals it too, but nothing tells when.
+ * One that claims its name too late to be seen here reloads unasked (stream.c).
+ */
+static void
+signal_member_streams(void)
+{
+	pg_memory_barrier();
+	for (ProcNumber i = 0; i < pgraft_process_slots(); i++)
+	{
+		pid_t pid;
+
+		if (pg_atomic_read_u64(&pgraft_shared->processes[i].member) == 0)
+			continue;
+		pg_read_barrier();
+		pid = GetPGProcByNumber(i)->pid;
+		if (pid != 0)
+			kill(pid, SIGHUP);
+	}
+}
+
 int
 pgraft_role_conf_apply(const PgraftRoleConf *conf)
 {
@@ -86,6 +107,7 @@ pgraft_role_conf_apply(const PgraftRoleConf *conf)
 		ereport(ERROR, errcode_for_file_access(), errmsg("could not write \"%s\": %m", path));
 	}
 	applied = *conf;
+	signal_member_streams();
 	if (kill(PostmasterPid, SIGHUP) != 0)
 		ereport(WARNING, errmsg("could not ask the postmaster to reload: %m"));
 	return applied_generation;
@@ -183,10 +205,11 @@ all_apply(uint64 wanted)
 	return checkpointer_applies(wanted) && straggler(wanted) == 0;
 }
 
+/* The worker's own reload proves that the files have no error for which every process would ignore them. */
 bool
 pgraft_sync_in_force(int generation)
 {
-	return generation != 0 && pg_atomic_read_u32(&pgraft_shared->reload_sent) >= (uint32) generation &&
+	return generation != 0 && pgraft_sync_generation == generation &&
 		   all_apply(pg_atomic_read_u64(&pgraft_shared->wanted[PGRAFT_GUARDED_SYNC]));
 }
 
@@ -293,25 +316,10 @@ pgraft_conninfo_applied(const char *value)
 		pg_atomic_write_u64(&pgraft_shared->startup_conninfo, pgraft_value_hash(value));
 }
 
-/*
- * The postmaster signals the checkpointer, background writer and WAL writer after all walsenders.  Once one of the
- * three has read a file, every walsender has been signalled to reload it, or was started with it.
- */
-static void
-note_reload_sent(uint32 generation)
-{
-	uint32 before = pg_atomic_read_u32(&pgraft_shared->reload_sent);
-
-	while (before < generation && !pg_atomic_compare_exchange_u32(&pgraft_shared->reload_sent, &before, generation))
-		continue;
-}
-
 /* The generation is the file's last line, so the other settings are applied by now. */
 void
 pgraft_sync_generation_assign(int newval, void *extra)
 {
-	if (is_published_by(B_CHECKPOINTER) || is_published_by(B_BG_WRITER) || is_published_by(B_WAL_WRITER))
-		note_reload_sent((uint32) newval);
 	if (!is_published_by(B_STARTUP))
 		return;
 	pg_atomic_write_u32(&pgraft_shared->startup_proc, (uint32) MyProcNumber + 1);
