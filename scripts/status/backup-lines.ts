@@ -28,9 +28,7 @@ export function backupLines(view: ClusterView, backups: BackupsView): string[] {
   const range = ranges.at(-1);
   return [
     `Last backup: ${newest === undefined ? 'none' : `${ageText(view, newest.stop)}, ${sizeText(newest.size)}`} (${scheduleText(backups)})`,
-    ...(underWay === undefined
-      ? []
-      : [`Being made: ${sizeText(underWay.copied)} of ${sizeText(underWay.size)} copied`]),
+    ...(underWay === undefined ? [] : [`Being made: ${underWayText(underWay)}`]),
     range === undefined
       ? `Can be restored to: nothing${missingSince !== undefined ? ', because the archive is missing' : faults.length === 0 ? ' yet' : ''}`
       : `Can be restored to: any moment from ${momentText(range.from)} to ${momentText(range.to)} (${ageText(view, range.to)})`,
@@ -126,4 +124,9 @@ export function backupProblems(view: ClusterView): string[] {
     }
   }
   return problems;
+}
+
+/** How far a running backup is. */
+export function underWayText({ copied, size }: { readonly copied: number; readonly size: number }): string {
+  return `${sizeText(copied)} of ${sizeText(size)} copied`;
 }

@@ -6,8 +6,8 @@ import { primaryOf } from '../../access/view.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
+import { underWayText } from '../../status/backup-lines.js';
 import { readBackups } from '../../status/backups.js';
-import { sizeText } from '../../status/format.js';
 import { backupServer, readBackupsOf } from './make-backup.js';
 
 /** The backup of a large database takes hours, and goes on without the deploy. */
@@ -39,11 +39,9 @@ async function hasBackup(live: Live): Promise<ProbeResult<true>> {
   const endpoint = primaryOf(await readExistingCluster(live, { askEntryPoint: false }))?.endpoint;
   if (endpoint === undefined || live.sql === undefined) return notYet('no server accepts writes');
   const backups = await readBackups(live.sql, endpoint, queryDeadline);
-  if (backups === undefined) return notYet('the primary has not told of its backups');
+  if (backups === undefined) return notYet('the primary does not list its backups yet');
   const { made, underWay, failure } = backups;
   if (made.length > 0) return found(true);
   if (failure !== undefined) throw new UserError(`the first one has failed: ${failure}`);
-  return notYet(
-    underWay === undefined ? 'not begun' : `${sizeText(underWay.copied)} of ${sizeText(underWay.size)} copied`,
-  );
+  return notYet(underWay === undefined ? 'not begun' : underWayText(underWay));
 }

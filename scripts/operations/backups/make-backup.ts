@@ -6,7 +6,7 @@ import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Outcome } from '../../lib/shell.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import { damageSentence, faultProblems, momentText } from '../../status/backup-lines.js';
+import { damageSentence, faultProblems, momentText, underWayText } from '../../status/backup-lines.js';
 import { openGap, readBackups, readInfo } from '../../status/backups.js';
 import type { Backup } from '../../access/view-details.js';
 import { sizeText } from '../../status/format.js';
@@ -82,7 +82,7 @@ async function awaitRunningBackup(live: Live, container: string, { progress, end
   const hasEnded = async () => {
     const { underWay } = await readBackupsOf(live, container);
     if (underWay === undefined) return found(true);
-    return notYet(`${sizeText(underWay.copied)} of ${sizeText(underWay.size)} copied`);
+    return notYet(underWayText(underWay));
   };
   const fix = `${commandName('logs')} may tell why it does not end`;
   const options = { deadline: deadlines.backup, every: pollInterval, fix, clock, progress };
