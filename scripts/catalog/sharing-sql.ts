@@ -142,7 +142,7 @@ function revocationSql(group: string): string {
       for one in
         select distinct defaclrole::regrole as creator, 'in schema ' || nullif(defaclnamespace, 0)::regnamespace as place,
                case defaclobjtype when 'r' then 'tables' when 'S' then 'sequences' when 'n' then 'schemas'
-                                  when 'f' then 'functions' else 'types' end as objects
+                                  when 'f' then 'functions' when 'L' then 'large objects' else 'types' end as objects
           from pg_default_acl, aclexplode(defaclacl) where grantee = holder
       loop
         execute format('alter default privileges for role %s %s revoke all on %s from %s',

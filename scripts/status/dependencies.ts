@@ -29,15 +29,20 @@ export function isLocale({ kind }: Dependency): boolean {
   return kind === 'database' || kind === 'collation';
 }
 
+const version = "current_setting('server_version_num')::int / 10000";
+const libraries = `format('/usr/lib/postgresql/%s/lib', ${version})`;
+
 /** Turns rows of (kind, name, user, extension) into lines. Files in the volume, and locales of every image, are left out. */
 const asLines = (rows: string) => String.raw`
   select distinct concat_ws(E'\t', kind, translate(target, E'\t\n', '  '), translate(used_by, E'\t\n', '  '), extension)
     from (${rows}) used (kind, name, used_by, extension), lateral (select case
       when kind in ('database', 'collation') then case when name !~* '^(C|POSIX|(C|en_US)\.utf-?8)$' then name end
-      when kind = 'control' then format('/usr/share/postgresql/17/extension/%s.control', name)
+      when kind = 'control' then format('/usr/share/postgresql/%s/extension/%s.control', ${version}, name)
       when name like '${volumeDirectory}/%' then null
-      when name ~ '^(/|\$libdir/)' then regexp_replace(name, '^\$libdir', '/usr/lib/postgresql/17/lib')
-      when name ~ '^[^/]+$' and current_setting('dynamic_library_path') = '$libdir' then '/usr/lib/postgresql/17/lib/' || name
+      -- 18 looks for an extension's library along the path, even if it names $libdir
+      when kind = 'extension' and name ~ '^\$libdir/[^/]+$' and ${version} >= 18 and current_setting('dynamic_library_path') <> '$libdir' then null
+      when name ~ '^(/|\$libdir/)' then regexp_replace(name, '^\$libdir', ${libraries})
+      when name ~ '^[^/]+$' and current_setting('dynamic_library_path') = '$libdir' then ${libraries} || '/' || name
     end) resolved (target)
    where target <> ''`;
 

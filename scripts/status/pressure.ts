@@ -14,7 +14,8 @@ const query = `
     -- images/server/node/gauges.sh
     select string_to_array(rtrim(pg_read_file('/dev/shm/pgraft-node.gauges', true), e'\\n'), ' ')::bigint[] as gauge
   ), sessions as (
-    select * from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid() and xact_start is not null
+    select * from pg_stat_activity
+     where backend_type = 'client backend' and usesysid is not null and pid <> pg_backend_pid() and xact_start is not null
   ), startup as (
     select *, pg_blocking_pids(pid) as blockers from pg_stat_activity
      where backend_type = 'startup' and (wait_event_type in ('Lock', 'BufferPin') or wait_event like 'RecoveryConflict%')

@@ -27,12 +27,13 @@ const perServerSettings = [
   'in_hot_standby',
   'transaction_read_only',
   // they follow from other settings
+  'num_os_semaphores',
   'shared_memory_size',
   'shared_memory_size_in_huge_pages',
 ];
 
 // A server sizes these by its own memory and disk (images/server/node/sizing.sh), and PostgreSQL other buffers by those.
-const isAutomatic = `s.sourcefile like '%/sized-%.conf' or s.source = 'default' and (s.name = 'wal_recycle' or s.name like '%\\_buffers' and s.context = 'postmaster')`;
+const isAutomatic = `s.sourcefile like '%/sized-%.conf' or s.source = 'default' and (s.name in ('wal_recycle', 'io_max_concurrency') or s.name like '%\\_buffers' and s.context = 'postmaster')`;
 
 // For settings that our session overrides (sql.ts), read the value from the configuration files instead.
 const settings = `

@@ -26,6 +26,8 @@ const relationSchema = z.object({
   toast: z.number(),
   /** Its filenode; 0 if it was dropped just now. */
   file: z.number(),
+  /** The columns that are on disk, quoted; null unless others are computed when they are read. */
+  stored: z.array(z.string()).nullable(),
 });
 
 export type Relation = z.infer<typeof relationSchema>;
@@ -34,7 +36,10 @@ export type Relation = z.infer<typeof relationSchema>;
 const relationsSql = `
   select c.oid, format('%I.%I', n.nspname, c.relname) as name, c.relkind as kind, a.amname as method,
          c.relpersistence = 'p' as logged, c.relispopulated as populated, n.nspname = 'pg_catalog' as system,
-         i.indrelid as parent, c.reltoastrelid as toast, coalesce(pg_relation_filenode(c.oid), 0) as file
+         i.indrelid as parent, c.reltoastrelid as toast, coalesce(pg_relation_filenode(c.oid), 0) as file,
+         (select case when bool_or(attgenerated = 'v') then array_remove(array_agg(
+                        case when attgenerated <> 'v' then quote_ident(attname) end order by attnum), null) end
+            from pg_attribute where attrelid = c.oid and attnum > 0 and not attisdropped) as stored
     from pg_class c
     join pg_namespace n on n.oid = c.relnamespace
     left join pg_am a on a.oid = c.relam
@@ -101,6 +106,7 @@ export class Database {
       if (row === undefined) return false;
       const now = relationSchema.parse(row);
       relation.name = now.name;
+      relation.stored = now.stored;
       return now.logged === relation.logged && now.populated === relation.populated;
     } catch {
       return this.#exists();

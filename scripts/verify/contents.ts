@@ -19,19 +19,24 @@ const mostRows = 10_000;
 /** How often DDL may come between the readings of the same rows. */
 const mostDisturbances = 5;
 
-// record_out() rather than a cast to text, which the table's owner could replace with a function of their own
-export const rowHash = 'hashtextextended(textin(record_out(r.*)) collate "C", hashtidextended(r.ctid, 0))';
+/** A virtual column is left out: it is on no disk, and computing it may fail. */
+export function rowHash({ stored }: Pick<Relation, 'stored'>): string {
+  const row = stored === null ? 'r.*' : `row(${stored.map((column) => `r.${column}`).join(', ')})`;
+  // record_out() rather than a cast to text, which the table's owner could replace with a function of their own
+  return `hashtextextended(textin(record_out(${row})) collate "C", hashtidextended(r.ctid, 0))`;
+}
+
 const slices = 'unnest($2, $3) with ordinality as slice (first, next, number)';
 const rowsInSlice = ({ name }: Relation) => `only ${name} as r where r.ctid >= slice.first and r.ctid < slice.next`;
 
 const hashesSql = (table: Relation) => `
-  select array(select (select count(*) || ' ' || coalesce(bit_xor(${rowHash}), 0) from ${rowsInSlice(table)})
+  select array(select (select count(*) || ' ' || coalesce(bit_xor(${rowHash(table)}), 0) from ${rowsInSlice(table)})
                  from ${slices} order by number)`;
 
 /** The table's shape, followed by its rows. */
 const rowsSql = (table: Relation) => `
   select concat(pg_relation_filenode($1), ' ', (select sum(xmin::text::bigint) from pg_attribute where attrelid = $1))
-         || array(select unnest(array(select concat(r.ctid, ' ', r.xmin, '=', ${rowHash}) from ${rowsInSlice(table)}))
+         || array(select unnest(array(select concat(r.ctid, ' ', r.xmin, '=', ${rowHash(table)}) from ${rowsInSlice(table)}))
                     from ${slices})`;
 
 /** @param standbys those that can read the table */

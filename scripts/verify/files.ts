@@ -28,7 +28,8 @@ export interface SizedPiece extends Piece {
 const filesSql = `
   with parents (path) as (
     select 'base' union all
-    select format('pg_tblspc/%s/PG_17_%s', space, catalog_version_no) from pg_ls_dir('pg_tblspc') as space, pg_control_system()
+    select format('pg_tblspc/%s/PG_%s_%s', space, current_setting('server_version_num')::int / 10000, catalog_version_no)
+      from pg_ls_dir('pg_tblspc') as space, pg_control_system()
   ), directories (path) as (
     select 'global' union all
     select path || '/' || name from parents, pg_ls_dir(path, true, false) as name where name ~ '^[0-9]+$'

@@ -317,7 +317,8 @@ class Maintenance {
   }
 }
 
-const clients = "backend_type = 'client backend' and pid <> pg_backend_pid()";
+// PostgreSQL 18 also lists logins, which have no user yet
+const clients = "backend_type = 'client backend' and usesysid is not null and pid <> pg_backend_pid()";
 const sessionsQuery = `select count(*)::int as sessions, now()::text as now from pg_stat_activity where ${clients}`;
 const transactionsQuery = `
   select count(*)::int as transactions from pg_stat_activity
