@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { addressOf, portsInside } from './endpoints.js';
 import type { HookCluster } from './hook-input.js';
 import { endpointLabel, healthLabel } from './hosts.js';
+import { buildArgumentsOf } from './image-tag.js';
 import {
   declaredLimits,
   postgresConfLines,
@@ -152,7 +153,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
   const topology = clusterTopology(settings);
   const [first] = topology.nodes;
   if (first === undefined) throw new Error('a cluster has one server at least');
-  const { packages, postgresRelease, memory = 0 } = settings;
+  const { memory = 0 } = settings;
   const attributes = declaredAttributes(settings);
   const tls = declaredTls(settings, topology);
   return {
@@ -160,10 +161,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
     definitions: declaredDefinitions(topology, settings, image),
     server: {
       image,
-      buildArguments: {
-        ...(packages.length > 0 && { PACKAGES: packages.join(' ') }),
-        ...(postgresRelease !== undefined && { POSTGRES_RELEASE: postgresRelease }),
-      },
+      buildArguments: buildArgumentsOf(settings),
       memory,
       environment: containerDefinition(first, settings, image).env,
       ...(Object.keys(attributes).length > 0 && { attributes }),

@@ -2,22 +2,60 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { contentHash } from './content-hash.js';
+import { defaultVersion } from './postgres-version.js';
+import type { ClusterSettings } from './settings/schema.js';
 
-/** The image that was built last, whatever its content. */
-export const latestImage = 'postgres-pgraft:17';
+/** The settings that choose the image. */
+export const imageSettings = ['postgresVersion', 'packages', 'postgresRelease'] as const;
+
+export type ImageSettings = Partial<Pick<ClusterSettings, (typeof imageSettings)[number]>>;
+
+/** The image of that version that was built last, whatever its content. */
+export function latestImage(version: number): string {
+  return `postgres-pgraft:${version}`;
+}
+
+/** The version of PostgreSQL in an image of imageTag(), or of a release. */
+export function versionOfImage(image: string): number {
+  return Number(/^postgres-pgraft:(\d+)-/.exec(image)?.[1] ?? defaultVersion);
+}
+
+/** The base image that offers PostgreSQL 18 to tests without the PostgreSQL project's repository. They build it. */
+export const forkyImage = 'postgres-pgraft-forky:18';
+
+/** Never a fallback: that build may lack security fixes. */
+export function usesForky(version: number): boolean {
+  return version !== defaultVersion && process.env['PGRAFT_TEST_PACKAGES'] === 'forky';
+}
 
 /** The build context of the node image. */
 export function imageContext(root: string): string {
   return join(root, 'images', 'server');
 }
 
+/** The arguments of images/server/Dockerfile that differ from its defaults. */
+export function buildArgumentsOf(settings: ImageSettings): Record<string, string> {
+  const { postgresVersion = defaultVersion, packages = [], postgresRelease } = settings;
+  return {
+    ...(packages.length > 0 && { PACKAGES: packages.join(' ') }),
+    ...(postgresRelease !== undefined && { POSTGRES_RELEASE: postgresRelease }),
+    ...(postgresVersion !== defaultVersion && { PG_MAJOR: String(postgresVersion) }),
+    ...(usesForky(postgresVersion) && { BASE: forkyImage }),
+  };
+}
+
 /**
- * The tag for the current build context: `postgres-pgraft:17-<12 hex digits>`. Extra Debian packages or a PostgreSQL
- * release add `-<8 hex digits>`.
+ * The tag for the current build context: `postgres-pgraft:<version>-<12 hex digits>`. Extra Debian packages or a
+ * PostgreSQL release add `-<8 hex digits>`.
  */
-export function imageTag(root: string, packages: readonly string[] = [], release?: string): string {
-  const tag = `${latestImage}-${contentHash(imageContext(root))}`;
-  const asked = [...packages, ...(release === undefined ? [] : [`postgresql-17=${release}`])];
+export function imageTag(root: string, settings: ImageSettings = {}): string {
+  const { postgresVersion = defaultVersion, packages = [], postgresRelease } = settings;
+  const tag = `${latestImage(postgresVersion)}-${contentHash(imageContext(root))}`;
+  const asked = [
+    ...packages,
+    ...(postgresRelease === undefined ? [] : [`postgresql-${postgresVersion}=${postgresRelease}`]),
+    ...(usesForky(postgresVersion) ? [forkyImage] : []),
+  ];
   if (asked.length === 0) return tag;
   return `${tag}-${createHash('sha256').update(asked.join(' ')).digest('hex').slice(0, 8)}`;
 }

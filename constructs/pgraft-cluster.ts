@@ -97,7 +97,7 @@ export interface PgraftUrlOptions {
 }
 
 /**
- * A highly available PostgreSQL 17: image, network, servers, and the hooks that form and maintain the cluster.
+ * A highly available PostgreSQL: image, network, servers, and the hooks that form and maintain the cluster.
  *
  * Without `hosts`, the stack needs the Docker provider. Resources that need the database list the cluster in `dependsOn`.
  */
@@ -128,7 +128,7 @@ export class PgraftCluster extends Construct {
     super(scope, id);
     const { root = projectDirectory, program = programDirectory, attempt = 1, standalone = false } = this.#place();
     const settings = checkProps(this, props);
-    const image = imageTag(program, settings.packages, settings.postgresRelease);
+    const image = imageTag(program, settings);
     this.#settings = settings;
     this.#isUnsettled = !standalone && yieldsSessionPort(settings);
     this.#topology = this.#isUnsettled ? withoutSessionPort(clusterTopology(settings)) : clusterTopology(settings);

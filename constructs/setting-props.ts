@@ -76,6 +76,11 @@ export interface PgraftSettings {
    */
   readonly packages?: readonly string[] | undefined;
   /**
+   * Major version of PostgreSQL, 17 or 18. Cannot be changed in a cluster that has data.
+   * @default 17
+   */
+  readonly postgresVersion?: number | undefined;
+  /**
    * Minimum PostgreSQL release in the image, such as `17.12-0+deb13u1`. The command `update-postgres` asks for the
    * newest.
    * @default - the one that the image was first built with

@@ -2,7 +2,6 @@
 import { randomUUID } from 'node:crypto';
 import { copyFileSync, readFileSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { latestImage } from '../../cluster/image-tag.js';
 import { ClusterProject } from '../../test/support/cluster-project.js';
 import { buildImageOf } from '../../test/support/image.js';
 import { docker, dockerLines, mustRun } from '../../test/support/shell.js';
@@ -82,7 +81,7 @@ async function startFromNothing(revision: string | undefined): Promise<number> {
     rmSync(join(project.directory, 'dist'), { recursive: true, force: true });
     // Its own name, so that no image is found and no tag is moved. The label misses the classic builder's cache, and
     // the argument BuildKit's.
-    edit(project, 'cluster/image-tag.ts', `'${latestImage}'`, `'pgraft-bench-${run}:17'`);
+    edit(project, 'cluster/image-tag.ts', /\bpostgres-pgraft:/g, `pgraft-bench-${run}:`);
     edit(project, 'images/server/Dockerfile', /^FROM \$\{BASE\}.*$/gm, `$&\nLABEL ${runLabel}=${run}\nARG RUN=${run}`);
     return await npmStart(project);
   } finally {

@@ -2,6 +2,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { imageContext, imageTag, latestImage } from '../../cluster/image-tag.js';
+import { defaultVersion } from '../../cluster/postgres-version.js';
 import { docker, mustRun } from '../../test/support/shell.js';
 import type { Declared } from './cases.js';
 
@@ -34,7 +35,7 @@ export class Images {
   async remove(): Promise<void> {
     if (this.#other === undefined) return;
     // the last deploy may have named the other one so
-    await docker('tag', this.#own, latestImage);
+    await docker('tag', this.#own, latestImage(defaultVersion));
     await docker('image', 'rm', this.#other);
   }
 }

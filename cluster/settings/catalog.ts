@@ -1,5 +1,6 @@
 /** The settings `roles` and `databases`. Pure. */
 import * as z from 'zod';
+import { defaultVersion } from '../postgres-version.js';
 import { allowFromSetting } from './allow-from.js';
 import { flag, numberBetween, objectLike, postgresSettingMistake } from './types.js';
 
@@ -215,6 +216,8 @@ export interface CatalogSettings {
   readonly databases?: z.output<typeof databasesSettings>;
   readonly allowFrom?: readonly string[] | undefined;
   readonly dropDatabases?: readonly string[] | undefined;
+  /** @default 17 */
+  readonly postgresVersion?: number;
 }
 
 /** Those of PostgreSQL 17 that can have members. */
@@ -246,9 +249,11 @@ export function referenceMistakes({
   roles = {},
   databases = {},
   dropDatabases = [],
+  postgresVersion = defaultVersion,
 }: CatalogSettings): ReferenceMistake[] {
   const isRole = (role: string) => role === 'app' || Object.hasOwn(roles, role);
-  const isGroup = (role: string) => isRole(role) || role === 'pgraft_admin' || predefinedRoles.includes(role);
+  const predefined = [...predefinedRoles, ...(postgresVersion >= 18 ? ['pg_signal_autovacuum_worker'] : [])];
+  const isGroup = (role: string) => isRole(role) || role === 'pgraft_admin' || predefined.includes(role);
   const groups = new Map(Object.entries(roles).map(([role, { memberOf = [] }]) => [role, memberOf]));
   const ofRoles = Object.entries(roles).flatMap(([role, given]) => {
     const { memberOf = [] } = given;

@@ -62,6 +62,7 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[], { i
   mistakes.push(
     ...portMistakes(settings, given),
     ...memoryMistakes(settings, given),
+    ...releaseMistakes(settings, given),
     ...archivingMistakes(settings, given),
     ...logicalMistakes(settings, given),
     ...hostsMistakes(settings, given, inCode),
@@ -99,6 +100,13 @@ function memoryMistakes({ memory, sharedMemory }: ClusterSettings, given: Readon
   if (chosen === undefined || memory === undefined || sharedMemory <= memory) return [];
   const cause = `above memory = ${memory}, towards which it counts, so it limits nothing; choose at most ${memory}`;
   return [mistake('sharedMemory', chosen.written, chosen.source, cause)];
+}
+
+function releaseMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  const { postgresVersion: version, postgresRelease: release } = settings;
+  if (release === undefined || release.startsWith(`${version}.`)) return [];
+  const cause = `no release of PostgreSQL ${version}, the postgresVersion; set that to the cluster's version, or write a version of the package postgresql-${version}`;
+  return [mistake('postgresRelease', release, given.get('postgresRelease')?.source, cause)];
 }
 
 /** With two archivers, each would miss the segments that the other has taken. */

@@ -45,6 +45,8 @@ export function ownedPostgresSetting(name: string): string | undefined {
 /** Why the cluster cannot run with this value; undefined if no reason is known. PostgreSQL checks the rest. */
 export function refusedValue(name: string, value: string): string | undefined {
   if (name === 'wal_sender_timeout' || name === 'wal_receiver_timeout') return refusedStreamTimeout(value);
+  if (name === 'extension_control_path' && value !== '' && !value.split(':').includes('$system'))
+    return "the cluster needs PostgreSQL's own extensions; add $system";
   const allowed = ['replica', 'logical'];
   if (name !== 'wal_level' || allowed.includes(value.toLowerCase())) return undefined;
   return `standbys cannot stream with less than replica; choose ${allowed.join(' or ')}`;
@@ -59,12 +61,13 @@ function refusedStreamTimeout(value: string): string | undefined {
   return 'a stream must outlast a slow disk, and end when its server is gone; choose 10s or more, such as 60s';
 }
 
-/** The settings open to users that PostgreSQL 17 reads only at startup (context postmaster). */
+/** The settings open to users that a version of PostgreSQL reads only at startup (context postmaster). */
 const restartOnly = new Set([
   'archive_mode',
   'autovacuum_freeze_max_age',
   'autovacuum_max_workers',
   'autovacuum_multixact_freeze_max_age',
+  'autovacuum_worker_slots',
   'bonjour',
   'bonjour_name',
   'commit_timestamp_buffers',
@@ -74,6 +77,9 @@ const restartOnly = new Set([
   'huge_page_size',
   'huge_pages',
   'ignore_invalid_pages',
+  'io_max_combine_limit',
+  'io_max_concurrency',
+  'io_method',
   'jit_provider',
   'max_connections',
   'max_files_per_process',

@@ -5,7 +5,9 @@
 import * as z from 'zod';
 import { defaultPorts, portsInside } from '../endpoints.js';
 import { exporterSettings } from '../exporter.js';
+import { versionOfImage } from '../image-tag.js';
 import { poolerSettings } from '../pooler.js';
+import { defaultVersion, newestVersion } from '../postgres-version.js';
 import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
 import { allowFromSetting } from './allow-from.js';
 import { backupSettings } from './backup.js';
@@ -166,6 +168,17 @@ const entries = {
     form: asNames,
     description: 'Debian packages that are added to the image, such as `postgresql-17-pgvector`',
     review: inLabel(packagesLabel, 'none'),
+  },
+  postgresVersion: {
+    variable: 'PGRAFT_POSTGRES_VERSION',
+    schema: wholeNumber(defaultVersion, newestVersion, 'a major version of PostgreSQL').default(defaultVersion),
+    form: asNumber,
+    description: 'Major version of PostgreSQL, 17 or 18. Cannot be changed in a cluster that has data',
+    see: '../guide/postgres-versions.md',
+    review: {
+      attribute: 'image',
+      shown: (image) => (typeof image === 'string' ? String(versionOfImage(image)) : undefined),
+    },
   },
   postgresRelease: {
     variable: 'PGRAFT_POSTGRES_RELEASE',

@@ -99,11 +99,11 @@ function canonicalAddress(address: string): string {
   return isIP(address) === 6 ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
 }
 
+const releaseForm = "write a version of Debian's package postgresql-17 or postgresql-18, such as 17.12-0+deb13u1";
+
 export const postgresRelease = z
-  .string({ error: "not text; write a version of Debian's package postgresql-17, such as 17.12-0+deb13u1" })
-  .regex(/^17\.\d+[A-Za-z0-9.+~-]*$/, {
-    error: "no release of PostgreSQL 17; write a version of Debian's package postgresql-17, such as 17.12-0+deb13u1",
-  });
+  .string({ error: `not text; ${releaseForm}` })
+  .regex(/^\d+\.\d+[A-Za-z0-9.+~-]*$/, { error: `no release of PostgreSQL; ${releaseForm}` });
 
 export const prefix = z.string({ error: 'not text; choose a name such as pgraft' }).superRefine((value, context) => {
   const cause = prefixMistake(value);

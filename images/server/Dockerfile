@@ -1,4 +1,4 @@
-# The node image: PostgreSQL 17 with the pgraft extension and the entry point `pgraft-node`. It must also build without
+# The node image: PostgreSQL with the pgraft extension and the entry point `pgraft-node`. It must also build without
 # BuildKit. Layers that change least come first, so a change to the entry point compiles nothing.
 #
 # Debian's packages are not pinned: a stable release updates them only for security and serious bugs, and drops the
@@ -8,7 +8,23 @@
 # The options of apt spare it the translations, and a sync for each file. Only Docker Hub's base image has them.
 ARG BASE=debian:trixie-slim
 
-FROM ${BASE} AS compilers
+FROM ${BASE} AS base
+ARG PG_MAJOR=17
+ENV PG_MAJOR=${PG_MAJOR}
+# Debian 13 has only PostgreSQL 17. Another version comes from the PostgreSQL project's repository, unless the base image
+# names one. That is built for the same Debian, so collations stay. pgBackRest stays Debian's, which the tests use.
+RUN [ "$PG_MAJOR" != 17 ] || exit 0; \
+    sources=/etc/apt/sources.list.d/postgresql.list \
+ && apt-get -o Acquire::Languages=none update \
+ && cd /tmp && apt-get download postgresql-client-common \
+ && dpkg-deb --fsys-tarfile *.deb | tar -xO ./usr/share/postgresql-common/pgdg/apt.postgresql.org.asc > /usr/share/keyrings/postgresql.asc \
+ && { [ -e $sources ] || echo 'deb [signed-by=/usr/share/keyrings/postgresql.asc] http://apt.postgresql.org/pub/repos/apt trixie-pgdg main' > $sources; } \
+ && printf 'Package: pgbackrest\nPin: release o=apt.postgresql.org\nPin-Priority: 100\n' > /etc/apt/preferences.d/postgresql \
+ && { apt-get -o Acquire::Languages=none update --error-on=any \
+      || { echo "PostgreSQL $PG_MAJOR comes from apt.postgresql.org, which cannot be read. Let the build reach it, or set postgresVersion to 17."; exit 1; } >&2; } \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin *.deb
+
+FROM base AS compilers
 ARG POSTGRES_RELEASE=
 # PostgreSQL's headers, pg_config and PGXS are only unpacked. Installed, they would bring 850 MB of Clang and LLVM, for
 # bitcode that is never made.
@@ -16,10 +32,10 @@ RUN apt-get -o Acquire::Languages=none update \
  && apt-get -o DPkg::Options::=--force-unsafe-io install -y --no-install-recommends \
       gcc libc6-dev libkrb5-dev libpq-dev libraft-dev libssl-dev libuv1-dev locales make pkg-config \
  && cd /tmp \
- && apt-get download postgresql-client-17 postgresql-server-dev-17 \
+ && apt-get download postgresql-client-$PG_MAJOR postgresql-server-dev-$PG_MAJOR \
  && for package in *.deb; do dpkg-deb --extract "$package" / || exit; done \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb *.deb
-ENV PATH=/usr/lib/postgresql/17/bin:$PATH
+ENV PATH=/usr/lib/postgresql/$PG_MAJOR/bin:$PATH
 # One archive holding both locales is 20 times smaller than the package that makes them.
 RUN localedef -i en_US -f UTF-8 en_US.UTF-8
 
@@ -31,7 +47,7 @@ RUN make -C /src/pgraft -j"$(($(nproc) < 8 ? $(nproc) : 8))" with_llvm=no \
 # The classic builder leaves this stage behind as an image (scripts/operations/machines/old-images.ts).
 LABEL pgraft.stage="server"
 
-FROM ${BASE}
+FROM base
 # Files that the server never uses are left out: LLVM (jit is off), Perl beyond perl-base (only Debian's cluster
 # wrappers need it), translations and manuals. tzdata-legacy is for clients that send an old time zone name
 # (US/Eastern). Debian must not create its default cluster. The uid is fixed because it owns files in volumes that
@@ -49,17 +65,17 @@ RUN printf 'path-exclude=%s\n' \
  && echo 'create_main_cluster = false' > /etc/postgresql-common/createcluster.conf \
  && apt-get -o Acquire::Languages=none update \
  && DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Options::=--force-unsafe-io install -y --no-install-recommends \
-      ca-certificates libraft0 libuv1t64 pgbackrest postgresql-17 tini tzdata-legacy \
- && installed=$(dpkg-query --show --showformat='${Version}' postgresql-17) \
+      ca-certificates libraft0 libuv1t64 pgbackrest postgresql-$PG_MAJOR tini tzdata-legacy \
+ && installed=$(dpkg-query --show --showformat='${Version}' postgresql-$PG_MAJOR) \
  && { dpkg --compare-versions "$installed" ge "${POSTGRES_RELEASE:-0}" \
-      || { echo "Debian has postgresql-17 $installed, older than $POSTGRES_RELEASE. Correct the setting postgresRelease (PGRAFT_POSTGRES_RELEASE)."; exit 1; } >&2; } \
+      || { echo "Debian has postgresql-$PG_MAJOR $installed, older than $POSTGRES_RELEASE. Correct the setting postgresRelease (PGRAFT_POSTGRES_RELEASE)."; exit 1; } >&2; } \
  && apt-get clean \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/debconf/*-old /var/log/* \
       /usr/share/perl/5* /usr/lib/*/perl/5* /usr/lib/*/libperl.so* \
-      /usr/share/i18n /usr/share/postgresql/17/man \
+      /usr/share/i18n /usr/share/postgresql/$PG_MAJOR/man \
       /etc/ssl/private/ssl-cert-snakeoil.key /etc/ssl/certs/ssl-cert-snakeoil.pem \
  && rm -rf /var/lib/postgresql /var/run/postgresql /etc/postgresql \
- && install -d -o postgres -g postgres -m 0700 /var/lib/postgresql /etc/postgresql/17/main \
+ && install -d -o postgres -g postgres -m 0700 /var/lib/postgresql /etc/postgresql/$PG_MAJOR/main \
  && install -d -o postgres -g postgres -m 0755 /var/log/postgresql /var/run/postgresql \
  && install -d -o postgres -g postgres -m 0750 /var/lib/pgbackrest /var/spool/pgbackrest \
  && rm -rf /etc/pgbackrest.conf /var/log/pgbackrest
@@ -75,7 +91,7 @@ RUN if [ -n "$PACKAGES" ]; then \
       && apt-get clean \
       && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/debconf/*-old /var/log/apt /var/log/*.log; \
     fi
-ENV LANG=C.UTF-8 PATH=/usr/lib/postgresql/17/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin
+ENV LANG=C.UTF-8 PATH=/usr/lib/postgresql/$PG_MAJOR/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin
 COPY --from=build /usr/lib/locale/locale-archive /usr/lib/locale/locale-archive
 COPY --from=build /out/ /
 COPY node /usr/local/lib/pgraft-node
@@ -83,15 +99,15 @@ RUN ln -s ../lib/pgraft-node/pgraft-node /usr/local/bin/pgraft-node \
  && ln -s ../lib/pgraft-node/pgraft-archive /usr/local/bin/pgraft-archive \
  && ln -s ../lib/pgraft-node/pgraft-pgbackrest /usr/local/bin/pgbackrest \
  && mkdir -p /etc/pgbackrest \
- && ln -s /usr/local/lib/pgraft-node/pgbackrest.conf /etc/pgbackrest/pgbackrest.conf \
+ && sed "s/@PG_MAJOR@/$PG_MAJOR/" /usr/local/lib/pgraft-node/pgbackrest.conf > /etc/pgbackrest/pgbackrest.conf \
  && ln -s /var/lib/postgresql/cluster/backup.d /etc/pgbackrest/conf.d
 
 # pgraft.rewind: an image without it, or with "recovers-first", could leave one server with other data than the rest.
 # A deploy compares the servers before it replaces such containers (scripts/verify/older-images.ts).
 LABEL org.opencontainers.image.title="postgres-pgraft" \
-      org.opencontainers.image.description="PostgreSQL 17 with the pgraft extension: Raft inside the server" \
+      org.opencontainers.image.description="PostgreSQL $PG_MAJOR with the pgraft extension: Raft inside the server" \
       org.opencontainers.image.licenses="Apache-2.0" \
-      org.opencontainers.image.version="17" \
+      org.opencontainers.image.version="$PG_MAJOR" \
       pgraft.rewind="keeps-no-hints"
 
 USER postgres

@@ -25,7 +25,7 @@ const schema = z.object({
   ),
   /** The replication connections that are not the cluster's own. */
   consumers: z.number(),
-  /** The replication origins in use. max_replication_slots limits them too. */
+  /** The replication origins in use. They have the same limit as the slots. */
   origins: z.number(),
   /** Those outside the volume. The extension refuses them, but an older version allowed them. */
   tablespaces: z.array(z.string()),

@@ -1,5 +1,6 @@
 /** Runs a shell on the servers' volumes: in the server's container, or in a temporary one where that does not run. */
 import { latestImage } from '../../cluster/image-tag.js';
+import { postgresVersions } from '../../cluster/postgres-version.js';
 import { maximumNodes, volumeName } from '../../cluster/topology.js';
 import type { DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
@@ -70,13 +71,9 @@ export async function inVolume(
 
 /** Any image of the servers has a shell. One that was loaded or pulled lacks the tag of the latest. */
 async function imageOn(engine: Engine, preferred: readonly string[]): Promise<string | undefined> {
-  for (const image of [...preferred, latestImage]) if (await engine.hasImage(image)) return image;
-  const [[newest] = []] = await engine.rows([
-    'image',
-    'ls',
-    '--format',
-    '{{.Repository}}:{{.Tag}}',
-    `${latestImage}-*`,
-  ]);
+  const latest = postgresVersions.map(latestImage);
+  for (const image of [...preferred, ...latest]) if (await engine.hasImage(image)) return image;
+  const filters = latest.flatMap((image) => ['--filter', `reference=${image}-*`]);
+  const [[newest] = []] = await engine.rows(['image', 'ls', '--format', '{{.Repository}}:{{.Tag}}', ...filters]);
   return newest;
 }

@@ -69,9 +69,6 @@ export async function clusterInApp(): Promise<DeclaredCluster | undefined> {
   return (await declared)?.find(({ prefix }) => prefix === usualPrefix());
 }
 
-/** The settings that choose the image. */
-export const imageSettings = ['packages', 'postgresRelease'] as const;
-
 /**
  * `settings` with the app's values for `keys`, unless variables give them. These are not put into the environment,
  * where a cluster of `restore --as` would have them for its first deploy only.

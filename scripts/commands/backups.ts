@@ -1,9 +1,10 @@
 /** npm run backups: lists the backups and the time ranges that can be restored. */
 import { relative } from 'node:path';
 import { commandName } from '../../base/commands.mjs';
+import { imageSettings } from '../../cluster/image-tag.js';
 import { loadSettings } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
-import { imageSettings, withAppSettings } from '../app/find-cluster.js';
+import { withAppSettings } from '../app/find-cluster.js';
 import { archivesPath, readArchives } from '../state/archives.js';
 import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';

@@ -62,9 +62,11 @@ async function repair({ prefix }: ClusterSettings, progress: Progress): Promise<
 }
 
 async function deploy(settings: ClusterSettings, progress: Progress, asks: boolean): Promise<ClusterView> {
-  const { prefix, nodes } = settings;
+  const { prefix, nodes, postgresVersion } = settings;
   const servers = nodes === 1 ? '1 server' : `${nodes} servers`;
-  progress.print(`Bringing up cluster ${prefix}: ${servers} of PostgreSQL 17 that agree through Raft on one primary.`);
+  progress.print(
+    `Bringing up cluster ${prefix}: ${servers} of PostgreSQL ${postgresVersion} that agree through Raft on one primary.`,
+  );
   const output = (line: string) => {
     const finished = finishedIn(line, prefix);
     if (finished !== undefined) progress.print(finished);

@@ -1,22 +1,26 @@
-/** npm run update-postgres: makes the next deploy install the newest minor release of PostgreSQL 17. */
+/** npm run update-postgres: makes the next deploy install the newest minor release of PostgreSQL. */
 import { commandName } from '../../base/commands.mjs';
+import { imageSettings } from '../../cluster/image-tag.js';
 import { loadSettings } from '../../cluster/settings/load.js';
-import { clusterInApp, imageSettings, withAppSettings } from '../app/find-cluster.js';
+import { clusterInApp, withAppSettings } from '../app/find-cluster.js';
 import { openCommand } from '../lib/command-line.js';
 import { withOperation } from '../lib/operation.js';
 import { stackDeploy } from '../lib/own-stack.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
+import { expectSameVersion } from '../operations/checks/version-change.js';
 import { findReleases, requestRelease } from '../operations/deploy/update-postgres.js';
+import { openDocker } from '../access/docker.js';
 import { answeringEngines, openEngines } from '../access/engines.js';
 
 export const command = openCommand('update-postgres').description(
-  "Look for a newer minor release of PostgreSQL 17 in Debian's packages; where there is one, the next deploy builds an image with it. No server is touched.",
+  "Look for a newer minor release of the cluster's version of PostgreSQL; where there is one, the next deploy builds an image with it. No server is touched.",
 );
 
 export async function run(): Promise<number> {
   const settings = await withAppSettings(loadSettings(projectDirectory), imageSettings);
   return withOperation(settings.prefix, commandName('update-postgres'), async () => {
+    await expectSameVersion(settings, openDocker());
     const look = async () => findReleases(settings, await answeringEngines(openEngines()));
     const { installed, newest } = await openReport().step("Debian's packages were checked", look);
     if (installed === newest) {

@@ -98,7 +98,7 @@ function attributeCauses(key: string, before: Attributes, after: Attributes): Ca
   const named = tracedCauses(({ attribute }) => attribute === key, from, to);
   switch (key) {
     case 'image':
-      return imageCauses(text(from) ?? '', text(to) ?? '');
+      return named.length > 0 ? named : imageCauses(text(from) ?? '', text(to) ?? '');
     case 'memory_swap':
       // it comes and goes with the limit
       return canonical(before['memory']) === canonical(after['memory']) ? [ownCode(key)] : [];

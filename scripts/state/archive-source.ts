@@ -5,6 +5,8 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { HookCluster } from '../../cluster/hook-input.js';
+import { versionOfImage } from '../../cluster/image-tag.js';
+import { defaultVersion } from '../../cluster/postgres-version.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { parseSettings } from '../../cluster/settings/sources.js';
 import { currentArchive, keepArchive, type Archive } from './archives.js';
@@ -14,20 +16,27 @@ import { clusterDirectory, writePrivateFile } from '../lib/paths.js';
 export function recordSource({ prefix, server, backup }: Pick<HookCluster, 'prefix' | 'server' | 'backup'>): void {
   const archive = currentArchive(prefix);
   if (archive === undefined || backup === undefined) return;
+  const postgresVersion = versionOfImage(server.image);
   const source = {
     packages: server.buildArguments['PACKAGES']?.split(' ') ?? [],
     preloadLibraries: server.environment.flatMap(
       (text) => /^PGRAFT_PRELOAD_LIBRARIES=(.+)$/.exec(text)?.[1]?.split(',') ?? [],
     ),
     postgresRelease: server.buildArguments['POSTGRES_RELEASE'],
+    ...(postgresVersion !== defaultVersion && { postgresVersion }),
     backup,
   };
   keepArchive(prefix, { ...archive, source });
 }
 
-/** The recorded settings that `declared` leaves at their defaults. */
+type Recorded = { readonly [K in keyof ClusterSettings]?: ClusterSettings[K] | undefined };
+
+/**
+ * The recorded settings that `declared` leaves at their defaults. Only the archive's own version of PostgreSQL can read
+ * it, so that replaces a declared one, together with what was declared for it.
+ */
 export function inheritedSettings(
-  { source }: { readonly source?: Partial<ClusterSettings> | undefined },
+  { source }: { readonly source?: Recorded | undefined },
   declared: ClusterSettings,
 ): Partial<ClusterSettings> {
   const defaults: Readonly<Record<string, unknown>> = parseSettings({});
@@ -35,7 +44,16 @@ export function inheritedSettings(
   const missing = Object.entries(source ?? {}).filter(
     ([key, value]) => !isDefault(key, value) && isDefault(key, declared[key as keyof ClusterSettings]),
   );
-  return Object.fromEntries(missing);
+  const {
+    postgresVersion = defaultVersion,
+    postgresRelease,
+    packages = [],
+    preloadLibraries = [],
+  } = source ?? declared;
+  // settings.json can override a declared release, but not remove it
+  const anyRelease = declared.postgresRelease && `${postgresVersion}.0`;
+  const ofVersion = { postgresVersion, postgresRelease: postgresRelease ?? anyRelease, packages, preloadLibraries };
+  return { ...Object.fromEntries(missing), ...(postgresVersion !== declared.postgresVersion && ofVersion) };
 }
 
 /** Gives cluster `prefix` a copy of the store's certificate: the recorded path may be that of a lost machine. */

@@ -25,6 +25,7 @@ const content = z.object({
       packages: z.array(z.string()),
       preloadLibraries: z.array(z.string()),
       postgresRelease: z.string().optional(),
+      postgresVersion: z.int().optional(),
       backup: backupSettings,
     })
     .optional(),

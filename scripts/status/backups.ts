@@ -21,6 +21,7 @@ const backup = z.object({
 const info = z.array(
   z.object({
     backup: z.array(backup),
+    db: z.array(z.object({ version: z.coerce.number() })).default([]),
     status: z.object({
       message: z.string(),
       lock: z.object({
@@ -46,6 +47,11 @@ export function readInfo(json: string): Backups {
     made: stanza.backup.map(toBackup),
     underWay: held ? { size: size ?? 0, copied: copied ?? 0 } : undefined,
   };
+}
+
+/** The major version of PostgreSQL in the output of `pgbackrest info`; undefined for an empty archive. */
+export function readVersion(json: string): number | undefined {
+  return info.parse(JSON.parse(json))[0]?.db.at(-1)?.version;
 }
 
 function toBackup({

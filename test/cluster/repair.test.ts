@@ -17,6 +17,7 @@ import { fill } from '../faults/verification/tamper.js';
 import { holdersOf } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
 import { OwnApp } from '../support/own-app.js';
+import { major } from '../support/postgres-version.js';
 import { docker, mustRun, run, type Ended } from '../support/shell.js';
 
 const start = 'npx pgraft-cluster start';
@@ -259,7 +260,7 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await app.sql('vacuum freeze kept');
     await app.sql('checkpoint');
     const [primary, file] = [await app.primary(), await app.sql("select pg_relation_filepath('kept')")];
-    await docker('exec', primary, 'sh', '-c', fill(4096, 64)(`/var/lib/postgresql/17/main/${file}`));
+    await docker('exec', primary, 'sh', '-c', fill(4096, 64)(`/var/lib/postgresql/${major}/main/${file}`));
     // PostgreSQL counts only the damage that it reads itself
     await app.sql(`create extension pg_buffercache;
       select pg_buffercache_evict(bufferid) from pg_buffercache where relfilenode = pg_relation_filenode('kept');

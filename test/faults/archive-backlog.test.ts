@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { messageOf } from '../../scripts/lib/errors.js';
 import { eventually } from '../support/eventually.js';
+import { major } from '../support/postgres-version.js';
 import { docker } from '../support/shell.js';
 import { FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
@@ -9,7 +10,7 @@ import { Store } from './store.js';
 const deadline = 60_000;
 /** MiB of WAL that may wait: the least that can be set. */
 const waiting = 64;
-const storedWal = 'archive/archive/pgraft/17-1';
+const storedWal = `archive/archive/pgraft/${major}-1`;
 
 let cluster: FaultCluster;
 let server: FaultServer;
@@ -90,7 +91,7 @@ describe('a queue that is longer than backup.waiting', () => {
     const [before, failed] = [gaps(), archiver('failed_count')];
     const obstacle = await whileArchiverRests(async () => {
       const [, name = ''] = writeSegments(segments);
-      const sum = (await server.exec('sha1sum', `17/main/pg_wal/${name}`)).slice(0, 40);
+      const sum = (await server.exec('sha1sum', `${major}/main/pg_wal/${name}`)).slice(0, 40);
       const path = `${storedWal}/${name.slice(0, 16)}/${name}-${sum}.lz4.pgbackrest.tmp`;
       await store.change(`mkdir -p ${path}`);
       return path;
@@ -158,7 +159,7 @@ describe('WAL on the primary', () => {
   });
 
   it('is sound with records that span segments, and beside unused files', async () => {
-    const unused = `17/main/pg_wal/${writeSegments(1).join().slice(0, 8)}000000FF00000{100..399}`;
+    const unused = `${major}/main/pg_wal/${writeSegments(1).join().slice(0, 8)}000000FF00000{100..399}`;
     await server.exec('bash', '-c', `truncate --size 4M ${unused}`);
     for (const kilobytes of [3_000, 3_000, 9_000, 1, 13_000]) sql(`SELECT ${message(kilobytes)}`);
     await store.catchUp(deadline);
@@ -180,7 +181,7 @@ describe('WAL on the primary', () => {
         'SELECT pg_walfile_name(pg_current_wal_lsn())',
       );
       writeSegments(3);
-      await server.exec('sh', '-c', damage, `17/main/pg_wal/${name}`);
+      await server.exec('sh', '-c', damage, `${major}/main/pg_wal/${name}`);
       return name;
     });
     await store.catchUp(deadline);

@@ -1,13 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { messageOf } from '../../scripts/lib/errors.js';
 import { restorableRanges } from '../../scripts/status/backups.js';
+import { major } from '../support/postgres-version.js';
 import { sample } from '../support/sample.js';
 import { docker } from '../support/shell.js';
 import { FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { Store } from './store.js';
 
-const wal = 'archive/archive/pgraft/17-1';
+const wal = `archive/archive/pgraft/${major}-1`;
 
 describe('an archive that loses files', () => {
   let cluster: FaultCluster;

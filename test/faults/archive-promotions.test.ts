@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
+import { major } from '../support/postgres-version.js';
 import { FaultCluster, type FaultServer } from './fault-cluster.js';
 import { during } from './fault.js';
 import { saveLogsOfFailed } from './saved-logs.js';
@@ -80,7 +81,7 @@ describe('the archive after a promotion', () => {
     const [{ name } = { name: '' }] = await primary.query<{ name: string }>(
       'SELECT pg_walfile_name(pg_switch_wal()) AS name',
     );
-    const script = `cd /var/lib/postgresql/17/main/pg_wal && rm archive_status/${name}.done &&
+    const script = `cd /var/lib/postgresql/${major}/main/pg_wal && rm archive_status/${name}.done &&
       printf recycled | dd of=${name} bs=1M seek=3 conv=notrunc`;
     const changed = async () =>
       server.exec('bash', '-c', script).then(
@@ -112,7 +113,7 @@ describe('the archive after a promotion', () => {
       'SELECT pg_walfile_name(pg_switch_wal()) AS name',
     );
     await writeWal(1);
-    const wal = '/var/lib/postgresql/17/main/pg_wal';
+    const wal = `/var/lib/postgresql/${major}/main/pg_wal`;
     const oldest = (await next.exec('bash', '-c', `cd ${wal} && ls ????????????????????????`)).slice(0, 24);
     const afterEnd = oldest.slice(0, 8) + name.slice(8);
     const beforeBegin = name.slice(0, 8) + oldest.slice(8);

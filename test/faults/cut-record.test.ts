@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
+import { major } from '../support/postgres-version.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { kill, start } from './verbs/containers.js';
@@ -28,7 +29,7 @@ describe('WAL that ends at the end of a segment, inside a record (R24):', () => 
   /** As if `server` had not received what comes after this segment. */
   const forgetWalBehind = async (server: FaultServer, segment: string) => {
     await server.onVolume(`
-      for path in 17/main/pg_wal/????????????????????????; do
+      for path in ${major}/main/pg_wal/????????????????????????; do
         if expr "\${path##*/}" \\> ${segment} >/dev/null; then rm "$path"; fi
       done`);
   };
@@ -112,7 +113,7 @@ describe('WAL that ends at the end of a segment, inside a record (R24):', () => 
     const said = await Promise.all(standbys.map(async (server) => (await server.log()).length));
     for (const server of standbys) {
       const copy = `dd if=$f of=$f bs=1 count=${size} skip=${offset} seek=${offset + size} conv=notrunc status=none`;
-      await server.onVolume(`f=17/main/pg_wal/${segment}; ${copy}`);
+      await server.onVolume(`f=${major}/main/pg_wal/${segment}; ${copy}`);
     }
     for (const server of standbys) await start(server);
     await cluster.primary();

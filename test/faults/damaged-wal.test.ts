@@ -1,6 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { againstCheckpoints } from '../support/checkpoints.js';
 import { eventually } from '../support/eventually.js';
+import { major } from '../support/postgres-version.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { says } from './says.js';
@@ -11,8 +12,8 @@ import { whole } from './verify.js';
 const rows = 6;
 /** Rows of about 300 kB of WAL. */
 const many = 5_000;
-const permission = '17/main/pgraft.give_up_wal';
-const walDirectory = '17/main/pg_wal';
+const permission = `${major}/main/pgraft.give_up_wal`;
+const walDirectory = `${major}/main/pg_wal`;
 
 describe('damage inside WAL is not taken for its end (R29):', () => {
   let cluster: FaultCluster;
@@ -26,7 +27,7 @@ describe('damage inside WAL is not taken for its end (R29):', () => {
   /** One row in each segment, which recovery needs. @returns the segment of the second row */
   async function writeSegmentsAndKill(primary: FaultServer, ...others: FaultServer[]): Promise<string> {
     const segments: string[] = [];
-    await primary.onVolume(`touch 17/main/${againstCheckpoints}`);
+    await primary.onVolume(`touch ${major}/main/${againstCheckpoints}`);
     await primary.query('SELECT pg_switch_wal()');
     for (let id = 1; id <= rows; id += 1) {
       const insert = 'INSERT INTO kept VALUES ($1) RETURNING pg_walfile_name(pg_current_wal_insert_lsn()) AS segment';
@@ -35,7 +36,7 @@ describe('damage inside WAL is not taken for its end (R29):', () => {
       if (id < rows) await primary.query('SELECT pg_switch_wal()');
     }
     await kill(primary, ...others).inject();
-    await primary.onVolume(`rm 17/main/${againstCheckpoints}`);
+    await primary.onVolume(`rm ${major}/main/${againstCheckpoints}`);
     return `${walDirectory}/${segments[1] ?? ''}`;
   }
 

@@ -2,13 +2,14 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { againstCheckpoints } from '../support/checkpoints.js';
 import { eventually } from '../support/eventually.js';
 import { everyStandbyReplayed } from '../support/missing-rows.js';
+import { major } from '../support/postgres-version.js';
 import { FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { kill, restart, start, stop } from './verbs/containers.js';
 import { whole } from './verify.js';
 import { asSuperuser } from './write-alone.js';
 
-const wal = '17/main/pg_wal';
+const wal = `${major}/main/pg_wal`;
 const deadline = 60_000;
 
 let cluster: FaultCluster;
@@ -109,10 +110,10 @@ describe('R27: no two names in pg_wal share a file', () => {
   it('and the only server does not give up the writes behind such a segment until it is told to', async () => {
     const server = await form(1);
     await asSuperuser(server, 'CHECKPOINT');
-    await server.onVolume(`touch 17/main/${againstCheckpoints}`);
+    await server.onVolume(`touch ${major}/main/${againstCheckpoints}`);
     const [, overwritten = '', , later = ''] = await fillSegments(server, 5);
     await kill(server).inject();
-    await server.onVolume(`rm 17/main/${againstCheckpoints} && cd ${wal} && ln -f ${later} ${overwritten}`);
+    await server.onVolume(`rm ${major}/main/${againstCheckpoints} && cd ${wal} && ln -f ${later} ${overwritten}`);
     await start(server);
     await server.node.reaches({ phase: 'rejoining', reason: 'searching' }, deadline);
     const [, file = ''] = /remove (\S+) and restart the container/.exec(await server.log()) ?? [];

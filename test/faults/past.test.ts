@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { problemsOf } from '../../scripts/status/health.js';
 import { eventually } from '../support/eventually.js';
+import { major } from '../support/postgres-version.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { openScripts, type Scripts } from './scripts-on.js';
@@ -32,7 +33,7 @@ const write = async (server: FaultServer, note: string) =>
 /** Over the local socket, as an administrator reads a server that admits no application. */
 const notesOn = async (server: FaultServer) =>
   server.exec('psql', '-XAt', '--dbname', 'app', '--command', 'SELECT note FROM notes').catch(String);
-const incarnation = async (server: FaultServer) => server.exec('cat', '17/main/pgraft.incarnation');
+const incarnation = async (server: FaultServer) => server.exec('cat', `${major}/main/pgraft.incarnation`);
 
 describe('R39: a volume that was put back from a snapshot', () => {
   it('gives no vote to a standby that has seen it since, so an acknowledged row stays', async () => {
@@ -40,7 +41,7 @@ describe('R39: a volume that was put back from a snapshot', () => {
     const [restored, behind] = cluster.others(primary) as [FaultServer, FaultServer];
     const before = await incarnation(restored);
     await stop(restored).inject();
-    await restored.onVolume('mkdir snapshot; cp -a 17 pgraft cluster snapshot');
+    await restored.onVolume(`mkdir snapshot; cp -a ${major} pgraft cluster snapshot`);
     await start(restored);
     await whole(cluster, deadline);
     // a server stores what it has heard once a second
@@ -53,7 +54,7 @@ describe('R39: a volume that was put back from a snapshot', () => {
     await stop(behind).inject();
     await write(primary, 'after the snapshot');
     await kill(primary, restored).inject();
-    await restored.onVolume('rm -r 17 pgraft cluster; mv snapshot/* .; rmdir snapshot');
+    await restored.onVolume(`rm -r ${major} pgraft cluster; mv snapshot/* .; rmdir snapshot`);
 
     await start(behind);
     await start(restored);

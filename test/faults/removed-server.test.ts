@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
+import { major } from '../support/postgres-version.js';
 import { openSession, type Login } from '../support/primary-connection.js';
 import { application, FaultCluster, superuser, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
@@ -102,7 +103,7 @@ describe('a removed server serves no applications', () => {
   });
 
   it('serves them again after a reinit', async () => {
-    const incarnation = async () => server.exec('cat', '17/main/pgraft.incarnation').catch(() => '');
+    const incarnation = async () => server.exec('cat', `${major}/main/pgraft.incarnation`).catch(() => '');
     const before = await incarnation();
     await server.exec('pgraft-node', 'reinit');
     await eventually('new data', incarnation, (now) => now !== '' && now !== before, deadline);

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { imageContext, imageTag } from '../../cluster/image-tag.js';
 import { eventually } from '../support/eventually.js';
 import { buildImage } from '../support/image.js';
+import { major } from '../support/postgres-version.js';
 import { application, FaultCluster, superuser, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { kill, restart, start } from './verbs/containers.js';
@@ -68,7 +69,7 @@ async function everyRowEverywhere(): Promise<void> {
 
 const standby = async () => cluster.others(await cluster.primary(deadline))[0] as FaultServer;
 const timelinesOf = async (server: FaultServer) =>
-  (await server.exec('grep', '-o', '^[0-9]\\+', '17/main/pgraft.chain')).split('\n').map(Number);
+  (await server.exec('grep', '-o', '^[0-9]\\+', `${major}/main/pgraft.chain`)).split('\n').map(Number);
 
 it('a server returns after more promotions than are kept', async () => {
   const away = await standby();
@@ -107,12 +108,14 @@ it('a primary with WAL of its own is rewound', async () => {
 
 it('a clone has the history file of every timeline from which a standby may come, and becomes the primary', async () => {
   const clone = await standby();
-  const incarnation = async () => clone.exec('cat', '17/main/pgraft.incarnation').catch(() => '');
+  const incarnation = async () => clone.exec('cat', `${major}/main/pgraft.incarnation`).catch(() => '');
   const before = await incarnation();
   await clone.exec('pgraft-node', 'reinit');
   await eventually('new data', incarnation, (now) => now !== '' && now !== before, deadline);
   await whole(cluster, deadline);
-  const files = (await clone.exec('ls', '17/main/pg_wal')).split('\n').filter((name) => name.endsWith('.history'));
+  const files = (await clone.exec('ls', `${major}/main/pg_wal`))
+    .split('\n')
+    .filter((name) => name.endsWith('.history'));
   expect(files.map((name) => parseInt(name, 16))).toEqual(await timelinesOf(clone));
 
   await clone.query('SELECT pgraft_transfer_leadership($1)', [clone.id], undefined, deadline);

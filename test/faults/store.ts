@@ -10,12 +10,13 @@ import { withLive, type Live } from '../../scripts/access/open.js';
 import { readStatus } from '../../scripts/status/read-status.js';
 import { eventually } from '../support/eventually.js';
 import { ensureImage } from '../support/image.js';
+import { major } from '../support/postgres-version.js';
 import { docker, mustRun } from '../support/shell.js';
 import { findDuplicated, findLost, rangesQuery, type Acknowledged, type Range } from '../support/write-record.js';
 import type { FaultCluster, FaultServer } from './fault-cluster.js';
 
 const deadline = 300_000;
-const data = '/var/lib/postgresql/17/main.restored';
+const data = `/var/lib/postgresql/${major}/main.restored`;
 
 /** The socket is the only way in. */
 const ask = `

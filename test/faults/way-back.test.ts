@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
+import { major } from '../support/postgres-version.js';
 import { docker } from '../support/shell.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
@@ -174,7 +175,11 @@ describe('after a failover', () => {
     const [current] = await successor.query<{ name: string }>('SELECT pg_walfile_name(pg_current_wal_lsn()) AS name');
     const wanted = current?.name.slice(0, ofTimeline);
     const timelines = async () => {
-      const names = await follower.exec('bash', '-c', 'cd 17/main/pg_wal && printf "%s\\n" ????????????????????????');
+      const names = await follower.exec(
+        'bash',
+        '-c',
+        `cd ${major}/main/pg_wal && printf "%s\\n" ????????????????????????`,
+      );
       const position = (name: string) => name.slice(ofTimeline);
       const newestFirst = names.split('\n').sort((one, other) => (position(one) < position(other) ? 1 : -1));
       return newestFirst.slice(0, 30).map((name) => name.slice(0, ofTimeline));

@@ -262,7 +262,12 @@ it('update-postgres rolls the servers, and only the image before the previous on
   expect(await operator.must('update-postgres')).toContain('17.99-1');
   const output = await unnoticed(async () => operator.must('start', '--yes'));
   expect(output).toContain('Cluster is healthy');
-  const kept = [previous, imageTag(operator.project.directory, [], '17.99-1'), poolerImage, exporterImage];
+  const kept = [
+    previous,
+    imageTag(operator.project.directory, { postgresRelease: '17.99-1' }),
+    poolerImage,
+    exporterImage,
+  ];
   const images = await Promise.all(members.map(imagesOn));
   for (const tags of images) expect(tags).toEqual(expect.arrayContaining(kept));
   // Docker keeps it where a newer one was built from it

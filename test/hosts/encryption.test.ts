@@ -10,6 +10,7 @@ import { asSuperuser, shareCheckpoint, writeAlone } from '../faults/write-alone.
 import { eventually } from '../support/eventually.js';
 import { everyStandbyReplayed } from '../support/missing-rows.js';
 import { secrets } from '../support/node-container.js';
+import { major } from '../support/postgres-version.js';
 import { WriteLoad } from '../support/write-load.js';
 import { psql } from './application.js';
 import { issueCertificates } from './certificates.js';
@@ -39,7 +40,7 @@ async function mark(marker: string, standbys: readonly FaultServer[]): Promise<v
 async function cloneStandby(): Promise<void> {
   const [standby] = cluster.others(await cluster.primary(deadline)) as [FaultServer];
   // the copy takes the place of the data directory
-  const inode = async () => standby.exec('stat', '--format=%i', '/var/lib/postgresql/17/main');
+  const inode = async () => standby.exec('stat', '--format=%i', `/var/lib/postgresql/${major}/main`);
   const before = await inode();
   await standby.exec('pgraft-node', 'reinit');
   await eventually(`a clone of ${standby.name}`, inode, (now) => now !== before, deadline);

@@ -7,6 +7,7 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { defaultVersion } from '../../cluster/postgres-version.js';
 import { backupsVolume } from '../../cluster/topology.js';
 import { systemClock } from '../../scripts/lib/clock.js';
 import { found, notYet, waitUntil } from '../../scripts/lib/wait.js';
@@ -17,6 +18,7 @@ import { readEnvFile, updateEnvFile } from '../../base/env-file.mjs';
 import { objectsWith, removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
 import { ensureImage } from './image.js';
 import { releasePorts, takeAll } from './ports.js';
+import { major } from './postgres-version.js';
 import { dockerLines, mustRun, run, runScript, type Ended, type RunOptions } from './shell.js';
 
 const repository = join(import.meta.dirname, '..', '..');
@@ -142,7 +144,12 @@ export class ClusterProject {
   configure(context: Context): void {
     const config = JSON.parse(readFileSync(join(repository, 'cdktf.json'), 'utf8')) as { context: Context };
     const { prefix, ports } = this;
-    const own = { prefix, postgresPort: ports.postgres, raftPort: ports.raft };
+    const own = {
+      prefix,
+      postgresPort: ports.postgres,
+      raftPort: ports.raft,
+      ...(major !== defaultVersion && { postgresVersion: major }),
+    };
     const text = JSON.stringify({ ...config, context: { ...config.context, ...own, ...context } });
     writeFileSync(join(this.directory, 'cdktf.json'), text);
   }
@@ -174,7 +181,7 @@ export class ClusterProject {
   }
 
   #environment(): NonNullable<RunOptions['env']> {
-    const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('PGRAFT_'));
+    const inherited = Object.entries(process.env).filter(([name]) => !/^PGRAFT_(?!TEST_PACKAGES$)/.test(name));
     return { ...Object.fromEntries(inherited), NO_COLOR: '1', CHECKPOINT_DISABLE: '1', ...this.variables };
   }
 

@@ -1,17 +1,12 @@
 /** A database with the extensions and kinds of tables that a plain dump and load gets wrong. */
-import { join } from 'node:path';
-import { imageContext, imageTag } from '../../cluster/image-tag.js';
-import { buildImage } from './image.js';
-
-const root = join(import.meta.dirname, '..', '..');
+import { ensureImageFor } from './image.js';
 
 export const packages = ['cron', 'partman', 'postgis-3', 'timescaledb', 'wal2json'].map(
   (name) => `postgresql-17-${name}`,
 );
 
 export function ensureImageWithPackages(): string {
-  const options = ['--build-arg', `PACKAGES=${packages.join(' ')}`, imageContext(root)];
-  return buildImage(imageTag(root, packages), () => options);
+  return ensureImageFor({ packages });
 }
 
 /** For the superuser, in an empty database of the role shop. */

@@ -4,10 +4,21 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { contentHash } from '../../cluster/content-hash.js';
-import { imageContext, imageTag, latestImage } from '../../cluster/image-tag.js';
+import {
+  buildArgumentsOf,
+  forkyImage,
+  imageContext,
+  imageTag,
+  latestImage,
+  usesForky,
+  type ImageSettings,
+} from '../../cluster/image-tag.js';
+import { defaultVersion } from '../../cluster/postgres-version.js';
+import { major } from './postgres-version.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const buildDeadline = 10 * 60_000;
+const postgresBuildDeadline = 45 * 60_000;
 /**
  * Held while an image is built, since an engine without BuildKit makes the same layer twice for two who ask at once. On Linux every
  * machine has flock; elsewhere Docker comes with BuildKit.
@@ -18,20 +29,32 @@ const oneAtATime = process.platform === 'linux' ? ['flock', join(root, 'images',
  * The tag that the stack gives this content, built unless it is there: the second test file and the cluster's deployment find it.
  * PGRAFT_TEST_IMAGE names another image to test instead.
  *
- * @returns postgres-pgraft:17-<12 hex digits>
+ * @returns postgres-pgraft:<version>-<12 hex digits>
  * @throws Error with the end of the build's output
  */
 export function ensureImage(): string {
   const chosen = process.env['PGRAFT_TEST_IMAGE'];
   if (chosen !== undefined) return chosen;
-  return buildImage(imageTag(root), () => [imageContext(root)]);
+  return ensureImageFor({ postgresVersion: major });
+}
+
+/** As ensureImage(), for other settings. */
+export function ensureImageFor(settings: ImageSettings): string {
+  return buildImage(imageTag(root, settings), () => [...buildOptions(settings), imageContext(root)]);
+}
+
+/** Those of `docker build` for the servers' Dockerfile. Builds the base image with PostgreSQL 18 if they name it. */
+export function buildOptions(settings: ImageSettings = { postgresVersion: major }): string[] {
+  if (usesForky(settings.postgresVersion ?? defaultVersion) && !isBuilt(forkyImage))
+    build(forkyImage, ['--tag', forkyImage, join(import.meta.dirname, 'postgres-18')], postgresBuildDeadline);
+  return Object.entries(buildArgumentsOf(settings)).flatMap(([name, value]) => ['--build-arg', `${name}=${value}`]);
 }
 
 /** Begins the build that ensureImage() waits for. If it fails, that one builds again and reports why. */
 export function beginImage(): void {
-  const tag = imageTag(root);
+  const tag = imageTag(root, { postgresVersion: major });
   if (process.env['PGRAFT_TEST_IMAGE'] !== undefined || isBuilt(tag)) return;
-  const [program, ...args] = [...oneAtATime, 'docker', 'build', '--tag', tag, imageContext(root)];
+  const [program, ...args] = [...oneAtATime, 'docker', 'build', '--tag', tag, ...buildOptions(), imageContext(root)];
   spawn(program, args, { stdio: 'ignore' })
     .on('error', () => undefined)
     .unref();
@@ -40,7 +63,7 @@ export function beginImage(): void {
 /** The server's image from the sources of any version. The released ones have it in `image`. */
 export function buildImageOf(sources: string): string {
   const context = existsSync(imageContext(sources)) ? imageContext(sources) : join(sources, 'image');
-  return buildImage(`${latestImage}-${contentHash(context)}`, () => [context]);
+  return buildImage(`${latestImage(defaultVersion)}-${contentHash(context)}`, () => [context]);
 }
 
 /** @param args of `docker build`, asked for unless the image is there */
@@ -51,21 +74,21 @@ export function buildImage(tag: string, args: () => readonly string[]): string {
 
 /** @returns the id of that stage of the image, which is made when it is not there yet */
 export function buildStage(stage: string): string {
-  return build(stage, ['--quiet', '--target', stage, imageContext(root)]).trim();
+  return build(stage, ['--quiet', '--target', stage, ...buildOptions(), imageContext(root)]).trim();
 }
 
 function isBuilt(tag: string): boolean {
   return run(['docker', 'image', 'inspect', tag]).status === 0;
 }
 
-function build(what: string, args: readonly string[]): string {
-  const { status, error, stdout, stderr } = run([...oneAtATime, 'docker', 'build', ...args]);
+function build(what: string, args: readonly string[], deadline?: number): string {
+  const { status, error, stdout, stderr } = run([...oneAtATime, 'docker', 'build', ...args], deadline);
   if (status !== 0) {
     throw new Error(`building ${what} failed (${error?.message ?? status}):\n${(stdout + stderr).slice(-3_000)}`);
   }
   return stdout;
 }
 
-function run([program = '', ...args]: readonly string[]) {
-  return spawnSync(program, args, { encoding: 'utf8', timeout: buildDeadline, maxBuffer: 64 * 1024 * 1024 });
+function run([program = '', ...args]: readonly string[], deadline = buildDeadline) {
+  return spawnSync(program, args, { encoding: 'utf8', timeout: deadline, maxBuffer: 64 * 1024 * 1024 });
 }

@@ -10,7 +10,7 @@ import type { Ended } from './shell.js';
 /** @param props those of a PgraftCluster, with its prefix */
 export async function rulesFor(props: object): ReturnType<typeof findRefusals> {
   const settings = checkSettings({ ...props }, 'the test');
-  const image = imageTag(join(import.meta.dirname, '..', '..'), settings.packages, settings.postgresRelease);
+  const image = imageTag(join(import.meta.dirname, '..', '..'), settings);
   return findRefusals(hookCluster(settings, image), { docker: openDocker() });
 }
 

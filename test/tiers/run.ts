@@ -27,6 +27,10 @@ await main(async () => {
   if (part === undefined) {
     throw new UserError(`there is no part "${name}"; there are ${Object.keys(nightly).join(', ')}`);
   }
+  if (part.version !== undefined) {
+    process.env['PGRAFT_TEST_POSTGRES'] = String(part.version);
+    process.env['PGRAFT_TEST_PACKAGES'] ??= 'forky';
+  }
   if (!('script' in part)) return vitest(filesOf(part));
   return run('npm', ['run', ...part.script[depth].split(' '), '--seed', String(seed)]);
 });

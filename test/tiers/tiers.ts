@@ -9,13 +9,18 @@ import type { Depth } from '../support/depth.js';
 /** What `npm test` runs. It needs neither Go nor the history of git. */
 const quick = ['unit', 'stack', 'extension/core', 'cluster/lifecycle'];
 
-export type NightlyPart =
+type Content =
   /** Too long for `.ci/run` at any depth. */
   | { readonly long: readonly string[] }
-  /** In another tier at the small depth. */
+  /** Also in another tier or part: there at the small depth, or with another version of PostgreSQL. */
   | { readonly deeper: readonly string[] }
   /** The arguments of `npm run`. It gets `--seed` too. */
   | { readonly script: Readonly<Record<Depth, string>> };
+
+export type NightlyPart = Content & {
+  /** Of PostgreSQL. @default 17 */
+  readonly version?: 18;
+};
 
 /** Each takes at most an hour on two cores. */
 export const nightly: Readonly<Record<string, NightlyPart>> = {
@@ -123,6 +128,31 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   promotions: campaign('--mix failovers --servers 3 --backups'),
   'power-cuts': campaign('--mix power --backups'),
   'five-hosts': campaign('--mix hosts --servers 5'),
+  'postgres-18': { version: 18, long: ['cluster/postgres-18', ...inside('extension/node', 'regression versions')] },
+  'servers-18': {
+    version: 18,
+    deeper: [
+      ...inside('extension/node', 'access image lifecycle position refusal rejoin try-settings try-tls'),
+      ...inside(
+        'extension/server',
+        'alone archive bad-input bare-majority catalog consumer-limit consumers growth guards',
+      ),
+      ...inside(
+        'extension/server',
+        'health held-up lease logical-slots raised-limits replay rules settings slot-copies',
+      ),
+      ...inside('extension/server', 'subscription switchover three-servers tls'),
+    ],
+  },
+  'faults-18': {
+    version: 18,
+    deeper: [
+      'extension/restore/damage',
+      ...inside('faults', 'archive-promotions cut-record failover hung-processes linked-wal losses'),
+      ...inside('faults', 'slow-replay standby unreplayed-wal verification way-back'),
+    ],
+  },
+  'five-servers-18': { version: 18, ...campaign('--servers 5 --backups --slot') },
   mutants: {
     script: {
       small: 'test:faults -- --mutant linked-wal --rounds 1',

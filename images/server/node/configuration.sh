@@ -70,7 +70,7 @@ postgresql_conf() {
 copy_conf() {
   local name value
   printf '# For a server that is started with a copy of this data: those of the cluster do not read it.\n'
-  setting max_replication_slots "$(replication_slots)"
+  slot_settings
   for name in "${limit_names[@]}"; do
     set_configured_limit value "$name"
     ((value == unparsed_limit)) || setting "$name" "$value"
@@ -91,6 +91,8 @@ place_settings() {
   setting default_text_search_config pg_catalog.english
   setting jit off # the image has no LLVM
   setting compute_query_id regress # like the default, but pg_stat_statements does not change EXPLAIN's output
+  ((PG_MAJOR >= 18)) || return 0
+  setting io_method sync # a hung I/O worker could block logins, and R36 does not watch those workers
 }
 
 replication_settings() {
@@ -108,7 +110,7 @@ replication_settings() {
   setting archive_command "test ! -e $store_file || test -e /var/spool/pgbackrest/archive/pgraft/out/%f.ok || pgraft-archive %p"
   setting restart_after_crash off # R8: every start goes through the entry point, in recovery
   setting max_wal_senders "${limit_defaults[max_wal_senders]}"
-  setting max_replication_slots "$(replication_slots)"
+  slot_settings
   setting max_worker_processes "${limit_defaults[max_worker_processes]}"
   setting recovery_init_sync_method syncfs # after a crash: one call instead of thousands of fsyncs
   setting wal_sender_timeout 10s # as long as a disk may stall (R25): a standby does not answer during an fsync
@@ -117,6 +119,15 @@ replication_settings() {
   setting wal_retrieve_retry_interval 200ms
   setting hot_standby_feedback off
   setting reserved_connections "$(reserved_connections)"
+}
+
+# slot_settings: PostgreSQL 17 has one limit for slots and replication origins, and refuses the names that it lacks.
+slot_settings() {
+  local slots
+  slots="$(replication_slots)"
+  setting max_replication_slots "$slots"
+  ((PG_MAJOR >= 18)) || return 0
+  setting max_active_replication_origins "$slots"
 }
 
 # logical_settings: they follow the cluster settings, so that those cannot lower wal_level. The extension sets the rest.

@@ -49,6 +49,7 @@ is_own_data() {
 # otherwise.
 refusal() {
   local version foreign
+  other_version "$volume_dir"
   if ! has_data || ! read_rejoin || [[ "${rejoin[state]}" == working ]]; then
     return 0
   fi
@@ -61,16 +62,30 @@ refusal() {
     reinit_requested || refusal_of_damaged
   elif [[ -z "$version" ]]; then
     printf '%s holds files that are no PostgreSQL data directory; they were not touched: move them away' "$data_dir"
-  elif [[ "$version" != 17 ]]; then
+  elif [[ "$version" != "$PG_MAJOR" ]]; then
     foreign_version
   elif [[ ! -s "$data_incarnation_file" && ! -s "$system_identifier_file" ]]; then
     printf 'the data in %s was not made by this cluster (no pgraft.incarnation); it was not touched: move it away' "$data_dir"
   fi
 }
 
+# other_version <volume>: prints a refusal if another version of PostgreSQL has its data there, and this one has none.
+# The Raft state beside it would otherwise pass for that of a server that has lost its data.
+other_version() {
+  local path version
+  ! has_files "$1/$PG_MAJOR/main" || return 0
+  for path in "$1"/{17,18}/main*; do
+    version="${path#"$1"/}" version="${version%/*}"
+    [[ "$version" != "$PG_MAJOR" && -e "$path" ]] || continue
+    printf 'the volume has data of PostgreSQL %s, which PostgreSQL %s cannot read; it was not touched: set postgresVersion to %s' \
+      "$version" "$PG_MAJOR" "$version"
+    return
+  done
+}
+
 foreign_version() {
-  printf 'the data in %s is of PostgreSQL %s, not 17; it was not touched: move it away, or run it with its own version' \
-    "$data_dir" "$(read_line "$data_dir/PG_VERSION")"
+  printf 'the data in %s is of PostgreSQL %s, not %s; it was not touched: move it away, or run it with its own version' \
+    "$data_dir" "$(read_line "$data_dir/PG_VERSION")" "$PG_MAJOR"
 }
 
 # refusal_of_damaged: the refusal for this server's own data.
@@ -129,12 +144,12 @@ begin_new_data() {
   rm -rf "$new_data_dir"
 }
 
-readonly wrong_version='PG_VERSION does not say 17'
+readonly wrong_version="PG_VERSION does not say $PG_MAJOR"
 
 # data_damage: prints the damage that can be detected without starting PostgreSQL, if any.
 data_damage() {
   local control
-  [[ "$(read_line "$data_dir/PG_VERSION")" == 17 ]] || {
+  [[ "$(read_line "$data_dir/PG_VERSION")" == "$PG_MAJOR" ]] || {
     printf '%s in %s' "$wrong_version" "$data_dir"
     return
   }

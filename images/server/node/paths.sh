@@ -8,7 +8,7 @@ node_root="${PGRAFT_ROOT:-}"
 
 cgroup_dir="$node_root/sys/fs/cgroup"
 volume_dir="$node_root/var/lib/postgresql"
-version_dir="$volume_dir/17"
+version_dir="$volume_dir/$PG_MAJOR"
 data_dir="$version_dir/main"
 new_data_dir="$version_dir/main.new"      # under construction; never started
 copy_dir="$version_dir/main.copy"         # a finished clone that is not in place yet
@@ -55,7 +55,7 @@ marks_file="$raft_dir/marks"
 superseded_file="$raft_dir/superseded"
 renewed_file="$raft_dir/renewed"
 
-configuration_dir="$node_root/etc/postgresql/17/main"
+configuration_dir="$node_root/etc/postgresql/$PG_MAJOR/main"
 tls_conf_file="$configuration_dir/tls.conf"
 certificate_file="$configuration_dir/server.pem"
 client_authority_file="$configuration_dir/clients.pem"
@@ -82,6 +82,6 @@ search_file="$socket_dir/pgraft-node.search" # why the last search found no prim
 gauges_file="$node_root/dev/shm/pgraft-node.gauges" # in memory, because it has to tell of a full disk (gauges.sh)
 rewind_output_file="$node_root/dev/shm/pgraft-node.rewind" # in memory too: a lost line could hide that it has written
 clone_room_file="$node_root/dev/shm/pgraft-node.room" # what a clone would need (clone-room.sh)
-extension_dir="$node_root/usr/share/postgresql/17/extension"
-log_file="$node_root/var/log/postgresql/postgresql-17-main.log"
-owned_settings_file="$node_root/usr/share/postgresql/17/pgraft_owned_settings"
+extension_dir="$node_root/usr/share/postgresql/$PG_MAJOR/extension"
+log_file="$node_root/var/log/postgresql/postgresql-$PG_MAJOR-main.log"
+owned_settings_file="$node_root/usr/share/postgresql/$PG_MAJOR/pgraft_owned_settings"

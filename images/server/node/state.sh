@@ -4,7 +4,7 @@
 
 command_state() {
   local data=none raft=none configured=no phase message='' reason='' lost searching='' replaying copied='' progress
-  if has_data || rejoin_working; then
+  if has_data || rejoin_working || [[ -n "$(other_version "$volume_dir")" ]]; then
     data=present
   fi
   has_raft_state && raft=present

@@ -15,6 +15,8 @@ command_try_settings() {
   enter_trial try-settings
   local reloadable libraries="${PGRAFT_PRELOAD_LIBRARIES:-}" at_start="${PGRAFT_POSTGRES_SETTINGS:-}" complaint='' verdict=''
   reloadable="$(settings_text)"
+  complaint="$(other_version "${volume_dir#"$node_root"}")"
+  [[ -z "$complaint" ]] || fail "$complaint"
   begin_trial
   try_with "$libraries" "$at_start" "$reloadable"
   [[ -n "$complaint" ]] || return 0

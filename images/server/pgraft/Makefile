@@ -13,7 +13,7 @@ DATA_OBJS = $(filter-out tools/layout.o,$(TOOLS_OBJS)) $(filter core/%,$(MEMBER_
 PGRAFT_VERSION = 1.0
 
 # Declarations after statements are C99; PostgreSQL's own style warns of them.
-PG_CPPFLAGS = -I. -DPGRAFT_VERSION='"$(PGRAFT_VERSION)"' $(shell pkg-config --cflags raft libuv openssl)
+PG_CPPFLAGS = -I. -DPG_MAJOR=$(MAJORVERSION) -DPGRAFT_VERSION='"$(PGRAFT_VERSION)"' $(shell pkg-config --cflags raft libuv openssl)
 PG_CFLAGS = -std=gnu11 -Wall -Wextra -Werror -Wno-declaration-after-statement -Wno-unused-parameter
 SHLIB_LINK = $(shell pkg-config --libs raft libuv openssl)
 PROGRAMS = pgraft-voter pgraft-data
@@ -29,8 +29,8 @@ PGXS := $(shell $(PG_CONFIG) --pgxs)
 include $(PGXS)
 
 # server/ and tools/ depend on PostgreSQL's internals: with another major version they may compile, yet lose data.
-ifneq ($(MAJORVERSION),17)
-$(error pgraft is written for PostgreSQL 17, and $(PG_CONFIG) is that of $(MAJORVERSION). Compare with the new version: how a commit is answered (server/reply_hold.c), how WAL is held and where it ends (server/wal_hold.c, server/wal_end.c), and the formats that tools/ reads. Then change this check)
+ifeq ($(filter $(MAJORVERSION),17 18),)
+$(error pgraft is written for PostgreSQL 17 and 18, and $(PG_CONFIG) is that of $(MAJORVERSION). Compare each entry of "Where pgraft touches what PostgreSQL owns" in docs/internals/safety.md with the new version. Then change this check)
 endif
 
 all: $(PROGRAMS)

@@ -7,6 +7,7 @@ import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { rehearsalNote } from '../../status/backups.js';
 import type { Live } from '../../access/open.js';
+import { expectSameVersion } from '../checks/version-change.js';
 import { archiveNow, backupServer, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { buildServer, chooseArchive } from './restore.js';
@@ -31,7 +32,9 @@ export async function rehearse(
   if (newest === undefined)
     throw new UserError(`cluster ${prefix} has no backup yet; ${commandName('backup')} makes one`);
   const archive = await chooseArchive(live, settings);
-  const server = await buildServer({ ...settings, ...inheritedSettings(archive, settings) }, report);
+  const needed = { ...settings, ...inheritedSettings(archive, settings) };
+  await expectSameVersion(needed, live.docker);
+  const server = await buildServer(needed, report);
   const archived = await archiveNow(live, report);
   await warnOfOpenGap(live, report);
   const begun = performance.now();

@@ -7,7 +7,7 @@ import type { Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import { recoveryTargetLine, type RecoveryTarget } from './recovery-target.js';
 import type { Report } from '../../lib/report.js';
-import { readInfo } from '../../status/backups.js';
+import { readInfo, readVersion } from '../../status/backups.js';
 import type { Backups } from '../../access/view-details.js';
 import { openDocker } from '../../access/docker.js';
 import { answeringEngines } from '../../access/engines.js';
@@ -128,7 +128,9 @@ export async function listArchive({
   prefix,
   server,
   end,
-}: Pick<RestoreDataOptions, 'archive' | 'prefix' | 'server' | 'end'>): Promise<Backups> {
+}: Pick<RestoreDataOptions, 'archive' | 'prefix' | 'server' | 'end'>): Promise<
+  Backups & { readonly version?: number | undefined }
+> {
   const output: string[] = [];
   const docker = await answeringEngines(openDocker());
   const { engine, ...store } = await wayToStore(archive, { prefix, docker, access: 'ro' });
@@ -140,7 +142,8 @@ export async function listArchive({
       end,
     },
   );
-  return readInfo(output.join('\n'));
+  const json = output.join('\n');
+  return { ...readInfo(json), version: readVersion(json) };
 }
 
 export function restoredText({ bytes, lastCommit, slots }: RestoredData): string {

@@ -1,6 +1,7 @@
 /** Finds and checks the backup that a cluster without data is to begin with. Read-only. */
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { versionOfImage } from '../../../cluster/image-tag.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { givePrivateKey, readPrivateKeys } from '../../state/age-keys.js';
 import { archivesPath, readArchives, type Archive } from '../../state/archives.js';
@@ -46,7 +47,13 @@ export async function findSource(
     report: nestedReport(() => undefined),
     end,
   });
-  const [first] = (await listArchive({ archive, prefix, server, end })).made;
+  const declared = versionOfImage(server.image);
+  const { made, version = declared } = await listArchive({ archive, prefix, server, end });
+  if (version !== declared)
+    throw new UserError(
+      `archive ${archive.name} is of PostgreSQL ${version}, which ${declared} cannot read; set postgresVersion to ${version}`,
+    );
+  const [first] = made;
   if (first === undefined) {
     const others = readArchives(prefix)
       .map(({ name }) => name)

@@ -2,7 +2,7 @@
 import { portsInside } from '../../../cluster/endpoints.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { imageTag } from '../../../cluster/image-tag.js';
+import { imageSettings, imageTag } from '../../../cluster/image-tag.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
 import { anySubnet } from '../../../cluster/settings/subnet.js';
@@ -103,13 +103,18 @@ export async function prepareRestore(
   const subnet = settings.subnet !== undefined && { subnet: anySubnet };
   if (subnet) ports.variables[variableOf('subnet')] = anySubnet;
   const given = Object.entries(ports.variables).filter(([name]) => Boolean(process.env[name]));
-  const variables = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
+  const variables: Record<string, string> = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
   Object.assign(process.env, variables);
   const load = () => loadSettings(projectDirectory, { ...process.env, ...ports.variables });
   // the servers of a release do not have the archive's own
-  const { packages, preloadLibraries, postgresRelease } = settings;
-  const source = archive.source ?? { packages, preloadLibraries, postgresRelease };
+  const { packages, preloadLibraries, postgresVersion, postgresRelease } = settings;
+  const source = archive.source ?? { packages, preloadLibraries, postgresVersion, postgresRelease };
   const inherited = withOwnCertificate(inheritedSettings({ source }, load()), archive, as);
+  // a variable would override the archive's version of PostgreSQL, or what belongs to that
+  for (const key of inherited.postgresVersion === undefined ? [] : imageSettings) {
+    const name = variableOf(key);
+    if (process.env[name]) process.env[name] = variables[name] = String(inherited[key] ?? '');
+  }
   const volume = volumeName(as, firstServerId(live.docker));
   const [engine] = live.docker.engines;
   // a lost cluster of that name may still be on record, and the new one must not write to its archive
@@ -159,7 +164,7 @@ async function discardVolume(volume: string, engine: Engine, report: Report): Pr
 
 /** The image and environment for a temporary server with these settings. Builds the image if it is missing. */
 export async function buildServer(settings: ClusterSettings, report: Report): Promise<HookCluster['server']> {
-  const { server } = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
+  const { server } = hookCluster(settings, imageTag(programDirectory, settings));
   await buildImage(server, { docker: await answeringEngines(openEngines()), report });
   return server;
 }

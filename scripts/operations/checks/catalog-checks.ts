@@ -1,6 +1,7 @@
 /** Reads what the review needs to tell what the hook Catalog would do. It commits nothing. */
 import { commandName } from '../../../base/commands.mjs';
 import type { Catalog } from '../../../cluster/catalog.js';
+import { versionOfImage } from '../../../cluster/image-tag.js';
 import { codeOf, messageOf } from '../../lib/errors.js';
 import { openDocker } from '../../access/docker.js';
 import { hasImage } from '../../access/engines.js';
@@ -161,10 +162,11 @@ async function extensionsInImage(
   if (cluster === undefined || !withDocker || databases.every(({ extensions }) => extensions.length === 0))
     return undefined;
   const docker = openDocker();
-  if (!(await hasImage(cluster.server.image, docker))) return undefined;
+  const { image } = cluster.server;
+  if (!(await hasImage(image, docker))) return undefined;
   const engine = docker.engineOf(cluster.nodes[0]?.container ?? '');
   const { ok, stdout, problem } = await engine.runContainer(
-    { image: cluster.server.image, entrypoint: 'ls', command: ['/usr/share/postgresql/17/extension'] },
+    { image, entrypoint: 'ls', command: [`/usr/share/postgresql/${versionOfImage(image)}/extension`] },
     { deadline: 60_000 },
   );
   if (!ok) throw new Error(problem);

@@ -1,6 +1,7 @@
 /** Finds the packages and preloaded libraries that a deploy would remove although the data uses them. */
 import { basename } from 'node:path';
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { versionOfImage } from '../../../cluster/image-tag.js';
 import { librariesIn } from '../../../cluster/settings/postgres.js';
 import type { Answer } from '../../access/ask-server.js';
 import {
@@ -76,8 +77,10 @@ export async function findLostDependencies(
   );
 }
 
-function removedPackages({ packages = [] }: Container, { buildArguments }: Server): string[] {
-  const kept = ['postgresql-17', ...(buildArguments['PACKAGES']?.split(' ') ?? [])].map(withoutVersion);
+function removedPackages({ packages = [] }: Container, { image, buildArguments }: Server): string[] {
+  const kept = [`postgresql-${versionOfImage(image)}`, ...(buildArguments['PACKAGES']?.split(' ') ?? [])].map(
+    withoutVersion,
+  );
   return packages.map(withoutVersion).filter((name) => !kept.includes(name));
 }
 

@@ -53,7 +53,7 @@ import { checkVersion } from './version-check.js';
 
 /** @throws UserError when no plan can be made */
 export async function planReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
-  const { prefix, shrinkBelowMajority, packages, postgresRelease } = settings;
+  const { prefix, shrinkBelowMajority } = settings;
   // check before our own Terraform runs, which would look like a deploy
   const remarks = remarksNow(settings);
   const [program] = await Promise.all([findTerraform($), expectOwnStates(prefix)]);
@@ -68,7 +68,7 @@ export async function planReview(settings: ClusterSettings): Promise<{ review: R
     otherClusters(prefix),
     onePlanAtATime(prefix, async () => planStack(settings, program, $, { refresh })),
   ]);
-  const cluster = hookCluster(settings, imageTag(programDirectory, packages, postgresRelease));
+  const cluster = hookCluster(settings, imageTag(programDirectory, settings));
   const found = await gather(prefix, situation, { plan: readPlan(json), cluster, standalone: true, deleted: [] });
   if (!found.changes.any && hasDocker(situation)) remarks.push(...(await findDrift(cluster, situation)));
   const unrefreshed = whyUnrefreshed(situation, isBlind);

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { versionOfImage } from '../../../cluster/image-tag.js';
 import { hostPorts } from '../../../cluster/topology.js';
 import { findShortages } from '../../preflight/capacity.js';
 import { findObstacles, findPortObstacles, portObstacles } from '../../preflight/guards.js';
@@ -17,6 +18,7 @@ import { findLostDependencies } from './lost-dependencies.js';
 import { findServerObstacles, type Obstacles, type Restart } from './obstacles.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { hasNewBucket, trySettings } from './trial.js';
+import { versionChange } from './version-change.js';
 import { hasImage } from '../../access/engines.js';
 
 export interface RuleTools {
@@ -43,6 +45,9 @@ export async function findRefusals(
     tools.docker.objects(cluster.prefix),
     hasImage(cluster.server.image, tools.docker),
   ]);
+  const change = versionChange(versionOfImage(cluster.server.image), objects);
+  // the data's needs and the trial would only repeat it
+  if (change !== undefined) return { refusals: [change], unchecked: [], restarts: [] };
   const [host, data, trial, tls] = await Promise.all([
     checkHost(cluster, objects, tools),
     checkData(cluster, objects, isBuilt, tools),

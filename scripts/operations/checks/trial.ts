@@ -27,11 +27,11 @@ const deadlines = { try: 300_000, login: 10_000 };
 /** Starts PostgreSQL in a container of its own, and changes nothing. @throws UserError when Docker does not answer */
 export async function trySettings(cluster: HookCluster, { docker }: Omit<TrialTools, 'report'>): Promise<Findings> {
   const { image, memory, environment } = cluster.server;
-  const { volumes } = await docker.objects(cluster.prefix);
+  const { containers, volumes } = await docker.objects(cluster.prefix);
   const input = cluster.reloadable === '' ? '' : `${cluster.reloadable}\n`;
   const present = cluster.nodes.filter(({ volume }) => volumes.includes(volume));
-  // each server has certificates of its own
-  const tried = /^ssl/m.test(cluster.reloadable) ? present : present.slice(0, 1);
+  // each server has certificates of its own, and without containers only the data tells its version of PostgreSQL
+  const tried = /^ssl/m.test(cluster.reloadable) || containers.length === 0 ? present : present.slice(0, 1);
   const trial = { image, command: ['try-settings'], memory, environment };
   for (const volume of tried.length === 0 ? [undefined] : tried.map(({ volume }) => volume)) {
     const engine = volume === undefined ? docker.engines[0] : docker.engineOf(volume);

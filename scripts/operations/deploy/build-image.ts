@@ -5,6 +5,7 @@ import {
   companionTag,
   imageContext,
   latestImage,
+  versionOfImage,
   type Companion,
 } from '../../../cluster/image-tag.js';
 import { statePath } from '../../../cluster/state-path.js';
@@ -43,10 +44,11 @@ const noInternet = /Failed to fetch|Temporary failure resolving|dial tcp/;
 /** Builds the server image unless it exists. @throws UserError with the end of the build output */
 export async function buildImage({ image, buildArguments }: HookCluster['server'], tools: BuildTools): Promise<void> {
   const values = Object.entries(buildArguments).flatMap(([name, value]) => ['--build-arg', `${name}=${value}`]);
-  const wanted = { image, context: imageContext(programDirectory), options: ['--tag', latestImage, ...values] };
+  const latest = latestImage(versionOfImage(image));
+  const wanted = { image, context: imageContext(programDirectory), options: ['--tag', latest, ...values] };
   const tag = async (engine: Engine) =>
     required(
-      await engine.run(['tag', image, latestImage], { deadline: 60_000 }),
+      await engine.run(['tag', image, latest], { deadline: 60_000 }),
       `docker tag on ${engine.name}`,
       'deploy again',
     );

@@ -23,10 +23,10 @@ const stays = 'nothing was deployed';
  * @throws UserError unless the change is Safe or the user agrees; InterruptedError
  */
 export async function confirmChange(settings: ClusterSettings, progress: Progress, isNewHere: boolean): Promise<void> {
-  const { prefix, packages, postgresRelease } = settings;
+  const { prefix } = settings;
   const state = readTextFile(statePath(projectDirectory, prefix));
   if (state === undefined || isFirstDeployUnfinished(prefix)) return;
-  const cluster = hookCluster(settings, imageTag(programDirectory, packages, postgresRelease));
+  const cluster = hookCluster(settings, imageTag(programDirectory, settings));
   if (!isNewHere && !isDeclaredDifferently(state, cluster, settings)) return;
   progress.working('The change is reviewed');
   const { review } = await planReview(settings);

@@ -98,7 +98,7 @@ async function checkAndStart(given: ClusterSettings, options: Starting): Promise
 }
 
 function clusterOf(settings: ClusterSettings): HookCluster {
-  return hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
+  return hookCluster(settings, imageTag(programDirectory, settings));
 }
 
 async function sweep(settings: ClusterSettings, isLast: boolean, report: Report): Promise<void> {

@@ -1,6 +1,7 @@
-/** Finds a newer minor release of PostgreSQL 17 and requests it for the next deploy. */
+/** Finds a newer minor release of PostgreSQL and requests it for the next deploy. */
 import { commandName } from '../../../base/commands.mjs';
 import { imageTag } from '../../../cluster/image-tag.js';
+import { defaultVersion } from '../../../cluster/postgres-version.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { baseImage } from '../../../base/docker.mjs';
 import { rememberSettings } from '../../state/deploy-record.js';
@@ -19,18 +20,20 @@ export interface Releases {
 const limits = { lookup: 120_000 };
 const variable = 'PGRAFT_POSTGRES_RELEASE';
 /** Without --error-on, a failed index download is only a warning, and the installed release looks like the newest. */
-const lookUp = 'apt-get update --quiet=2 --error-on=any >&2 && apt-cache policy postgresql-17';
+const lookUp = (version: number) =>
+  `apt-get update --quiet=2 --error-on=any >&2 && apt-cache policy postgresql-${version}`;
 
 /** @throws UserError when Debian's package index cannot be read */
 export async function findReleases(settings: ClusterSettings, docker: Engines): Promise<Releases> {
+  const { postgresVersion: version } = settings;
   const image = await imageForLookup(settings, docker);
   // as root, since apt writes its lists
-  const apt = { image, user: 'root', network: 'default', entrypoint: 'sh', command: ['-c', lookUp] };
+  const apt = { image, user: 'root', network: 'default', entrypoint: 'sh', command: ['-c', lookUp(version)] };
   const outcome = await docker.engines[0].runContainer(apt, { deadline: limits.lookup });
   const fix = "see that containers reach Debian's packages, as a build of the image has to; nothing was changed";
   const policy = required(outcome, 'looking for the newest release', fix);
   const { installed, newest } = readPolicy(policy);
-  if (newest === undefined) throw new UserError(`Debian's packages have no PostgreSQL 17; ${fix}`);
+  if (newest === undefined) throw new UserError(`Debian's packages have no PostgreSQL ${version}; ${fix}`);
   return { installed, newest };
 }
 
@@ -41,13 +44,16 @@ export function readPolicy(text: string): { installed: string | undefined; newes
 }
 
 /** The image of these settings, or its base image if it is not built yet. */
-async function imageForLookup({ packages, postgresRelease }: ClusterSettings, docker: Engines): Promise<string> {
-  const built = imageTag(programDirectory, packages, postgresRelease);
-  for (const image of [built, baseImage]) {
+async function imageForLookup(settings: ClusterSettings, docker: Engines): Promise<string> {
+  const built = imageTag(programDirectory, settings);
+  // the base image knows only Debian's own version
+  const images = settings.postgresVersion === defaultVersion ? [built, baseImage] : [built];
+  for (const image of images) {
     if (await hasImage(image, docker)) return image;
   }
+  const lack = images.length === 1 ? `no ${built}` : `neither ${built} nor ${baseImage}`;
   throw new UserError(
-    `Docker has neither ${built} nor ${baseImage}: ${commandName('start')} makes them, with the newest release; nothing was changed`,
+    `Docker has ${lack}: ${commandName('start')} makes ${images.length === 1 ? 'it' : 'them'}, with the newest release; nothing was changed`,
   );
 }
 

@@ -5,6 +5,7 @@
 import { hostname, userInfo } from 'node:os';
 import * as z from 'zod';
 import { latestImage } from '../../../cluster/image-tag.js';
+import { postgresVersions } from '../../../cluster/postgres-version.js';
 import { clusterLabel, nodeLabel } from '../../../cluster/topology.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import type { Engine } from '../../access/engine.js';
@@ -80,7 +81,9 @@ export async function examine(prefix: string, engine: Engine): Promise<Place> {
 async function findImage(prefix: string, engine: Engine): Promise<string | undefined> {
   const filters = ['--filter', `label=${clusterLabel}=${prefix}`, '--filter', `label=${nodeLabel}`];
   const [[image] = []] = await engine.rows(['ps', '--all', ...filters, '--format', '{{.Image}}']);
-  return image ?? ((await engine.hasImage(latestImage)) ? latestImage : undefined);
+  if (image !== undefined) return image;
+  for (const latest of postgresVersions.map(latestImage)) if (await engine.hasImage(latest)) return latest;
+  return undefined;
 }
 
 function readHolder(label: string): Holder | undefined {

@@ -13,7 +13,7 @@ import type { Report } from '../../lib/report.js';
 
 const deadline = 120_000;
 /** See cluster/image-tag.ts. */
-const contentTag = /^(17-)?[0-9a-f]{12}(-[0-9a-f]{8})?$/;
+const contentTag = /^(\d\d-)?[0-9a-f]{12}(-[0-9a-f]{8})?$/;
 
 /** Call when the containers are as declared. It never fails a deploy. */
 export async function removeOldImages(cluster: HookCluster, docker: Engines, report: Report): Promise<void> {

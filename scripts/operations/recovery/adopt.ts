@@ -3,6 +3,7 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { commandName, projectNoun } from '../../../base/commands.mjs';
 import { firstPort, portOf, portsInside } from '../../../cluster/endpoints.js';
 import { hostsOf, isActive, type Hosts, type Machine } from '../../../cluster/hosts.js';
+import { versionOfImage } from '../../../cluster/image-tag.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
 import { stalePath, statePath } from '../../../cluster/state-path.js';
@@ -99,7 +100,9 @@ export async function replaceState(
   const actual = differences(found, loadSettings(projectDirectory));
   if (keepsActual && Object.keys(actual).length > 0) rememberSettings(prefix, actual);
   const settings = loadSettings(projectDirectory);
-  const variables = variablesOf({ ...actual, ...existingParts(found), dockerProvider });
+  // never remembered: another declared version is to be refused, not overridden
+  const [postgresVersion = settings.postgresVersion] = containers.map(({ image }) => versionOfImage(image ?? ''));
+  const variables = variablesOf({ ...actual, ...existingParts(found), postgresVersion, dockerProvider });
   const program = await findTerraform($);
   const state = statePath(projectDirectory, prefix);
   const undo = setAside(state);

@@ -120,6 +120,19 @@ export function plan(shared: () => ClusterProject): void {
       expect(await docker('inspect', '--format', '{{.Id}} {{.State.StartedAt}}', ...containers())).toBe(old);
     });
 
+    it('says that another version of PostgreSQL is refused, as the deploy then does before it builds anything', async () => {
+      project.configure({ ...common, postgresVersion: 18 });
+      const old = await docker('inspect', '--format', '{{.Id}} {{.State.StartedAt}}', ...containers());
+      const reason = 'the servers have PostgreSQL 17, whose data PostgreSQL 18 cannot read';
+      const { status, stdout, output } = await project.npm('plan');
+      expect(status, output).toBe(2);
+      expect(stdout).toContain(`The deploy refuses: ${reason}`);
+      const refused = await byCdktf();
+      expect(refused.output.replaceAll(/\s+/g, ' ')).toContain(`no server was changed: ${reason}`);
+      expect(refused.status).toBe(1);
+      expect(await docker('inspect', '--format', '{{.Id}} {{.State.StartedAt}}', ...containers())).toBe(old);
+    });
+
     it('says that a deploy starts a stopped cluster, with containers recreated', async () => {
       project.configure(steady);
       await docker('stop', ...containers());

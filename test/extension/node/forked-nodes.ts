@@ -3,10 +3,11 @@
  * without pgraft; the source has a function that stands for pgraft_get_cluster_status() instead.
  */
 import { eventually } from '../../support/eventually.js';
+import { major } from '../../support/postgres-version.js';
 import { mustRun } from '../../support/shell.js';
 import { docker, image, NodeContainer, secrets } from './node-container.js';
 
-export const dataDir = '/var/lib/postgresql/17/main';
+export const dataDir = `/var/lib/postgresql/${major}/main`;
 const rejoinFile = 'pgraft/rejoin';
 const passfile = '/var/lib/postgresql/cluster/replication.pgpass';
 const plain = "shared_preload_libraries = ''\nshared_buffers = '32MB'";
@@ -264,7 +265,7 @@ async function followWhenStarted(): Promise<void> {
 
 /** Once the replaced data is deleted, which goes on beside the start. */
 export async function directoriesLeft(): Promise<string> {
-  const list = () => target.exec(['ls', '/var/lib/postgresql/17']).trim();
+  const list = () => target.exec(['ls', `/var/lib/postgresql/${major}`]).trim();
   return eventually('the old data to be deleted', list, (names) => !names.includes('main.gone'), 30_000);
 }
 

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { ensureImage } from '../../support/image.js';
 import { docker } from '../../support/node-container.js';
+import { major } from '../../support/postgres-version.js';
 
 const container = `pgimage-${process.pid}`;
 const image = ensureImage();
@@ -62,12 +63,15 @@ describe('the image', () => {
 
   it('has all files of Debian’s package but JIT and manuals, and every library that they need', () => {
     const missing = lines(
-      bash('dpkg -L postgresql-17 postgresql-client-17 | while read -r f; do test -e "$f" || echo "$f"; done'),
+      bash(
+        `dpkg -L postgresql-${major} postgresql-client-${major} | while read -r f; do test -e "$f" || echo "$f"; done`,
+      ),
     );
-    const leftOut = /bitcode|llvmjit|\/share\/(man|doc|locale)\/|^\/usr\/share\/postgresql\/17\/man(\/|$)/;
-    expect(missing.some((file) => file.includes('llvmjit'))).toBe(true);
+    const leftOut = /bitcode|llvmjit|\/share\/(man|doc|locale)\/|^\/usr\/share\/postgresql\/\d+\/man(\/|$)/;
+    // 18 has JIT in a package of its own
+    expect(missing.some((file) => file.includes(major === 17 ? 'llvmjit' : '/man/'))).toBe(true);
     expect(missing.filter((file) => !leftOut.test(file))).toEqual([]);
-    const libraries = 'ldd /usr/lib/postgresql/17/bin/* /usr/lib/postgresql/17/lib/*.so';
+    const libraries = `ldd /usr/lib/postgresql/${major}/bin/* /usr/lib/postgresql/${major}/lib/*.so`;
     expect(Number(bash(`${libraries} | grep -c libc.so.6`))).toBeGreaterThan(80);
     expect(bash(`${libraries} | grep 'not found' || true`)).toBe('');
   });
@@ -75,7 +79,7 @@ describe('the image', () => {
 
 describe('a server of the image', () => {
   it('can create every contrib extension', () => {
-    const controls = lines(bash("dpkg -L postgresql-17 | sed -n 's|.*/extension/\\(.*\\)[.]control$|\\1|p'"));
+    const controls = lines(bash(`dpkg -L postgresql-${major} | sed -n 's|.*/extension/\\(.*\\)[.]control$|\\1|p'`));
     expect(controls.length).toBeGreaterThanOrEqual(40);
     expect(controls).toEqual(expect.arrayContaining(['hstore', 'pg_stat_statements', 'pgcrypto', 'postgres_fdw']));
     sql('create database contrib');
@@ -94,7 +98,7 @@ describe('a server of the image', () => {
     expect(sql('show wal_level')).toBe('replica');
     // refused for the level only: the plug-in itself is there
     expect(() => sql(`select ${slot}`)).toThrow('logical decoding requires "wal_level" >= "logical"');
-    expect(bash('ls /usr/lib/postgresql/17/lib/test_decoding.so')).toContain('test_decoding.so');
+    expect(bash(`ls /usr/lib/postgresql/${major}/lib/test_decoding.so`)).toContain('test_decoding.so');
   });
 
   it('goes without JIT, silently', () => {
@@ -178,7 +182,7 @@ describe('the programs of the image', () => {
     bash('pg_combinebackup --no-sync --output=/tmp/combined /tmp/copy && pg_verifybackup --quiet /tmp/combined');
     bash('pg_basebackup --no-sync --pgdata=/tmp/tar --format=tar --compress=server-zstd --checkpoint=fast');
     expect(bash('ls /tmp/tar')).toContain('base.tar.zst');
-    expect(bash("pg_controldata /tmp/copy | grep 'pg_control version'")).toMatch(/1700$/);
+    expect(bash("pg_controldata /tmp/copy | grep 'pg_control version'")).toMatch(new RegExp(`${major}00$`));
   });
 
   it('pg_rewind brings a server that went its own way back to the other’s history', async () => {

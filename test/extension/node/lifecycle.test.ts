@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../scripts/lib/clock.js';
 import { found, notYet, waitUntil } from '../../../scripts/lib/wait.js';
+import { major } from '../../support/postgres-version.js';
 import { docker, NodeContainer, secrets, setUp, tearDown } from './node-container.js';
 import { notFound } from './not-found.js';
 
-const data = '/var/lib/postgresql/17/main';
+const data = `/var/lib/postgresql/${major}/main`;
 const running = { phase: 'running', data: 'present', incarnation: 'match' };
 
 const primary = new NodeContainer('primary', 1, { healthcheck: true });
@@ -86,7 +87,7 @@ describe('a first server', () => {
       primary.log(),
       primary.inspect('{{json .}}'),
       primary.exec(['sh', '-c', 'cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null | tr "\\0" "\\n"']),
-      primary.exec(['cat', '/etc/postgresql/17/main/postgresql.conf']),
+      primary.exec(['cat', `/etc/postgresql/${major}/main/postgresql.conf`]),
     ].join('\n');
     for (const secret of Object.values(secrets)) expect(shown).not.toContain(secret);
   });
@@ -94,7 +95,7 @@ describe('a first server', () => {
   it('writes its log to the container output and to the file', async () => {
     const line = 'database system is ready to accept read-only connections';
     await primary.logs(line);
-    expect(primary.exec(['cat', '/var/log/postgresql/postgresql-17-main.log'])).toContain(line);
+    expect(primary.exec(['cat', `/var/log/postgresql/postgresql-${major}-main.log`])).toContain(line);
   });
 
   it('refuses to be initialized again', () => {

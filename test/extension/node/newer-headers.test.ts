@@ -24,7 +24,7 @@ beforeAll(() => {
   const whole = readFileSync(path, 'utf8');
   // the end of the stage that compiles
   const again = `RUN ${raise} && touch /src/pgraft/server/module.c && ${make}`;
-  const changed = whole.replace(/^FROM \$\{BASE\}$/m, `${again}\n\n$&`);
+  const changed = whole.replace(/^FROM base$/m, `${again}\n\n$&`);
   expect(changed).not.toBe(whole);
   writeFileSync(path, changed);
   buildImage(image, () => [context]);

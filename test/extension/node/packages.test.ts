@@ -16,7 +16,7 @@ afterAll(() => {
 
 describe('an image with packages', () => {
   it('has their extensions, also one that is loaded at the start', async () => {
-    const image = buildImage(imageTag(root, packages), () => [
+    const image = buildImage(imageTag(root, { packages }), () => [
       ...['--build-arg', `PACKAGES=${packages.join(' ')}`],
       imageContext(root),
     ]);

@@ -13,6 +13,7 @@ import { docker, NodeContainer, secrets } from '../../support/node-container.js'
 import { releasedImage } from '../../support/released-image.js';
 import { run } from '../../support/shell.js';
 import { healthyView } from '../../unit/scripts/fakes.js';
+import { awaitWritable, formAlone } from './one-server.js';
 
 const image = ensureImage();
 
@@ -34,14 +35,8 @@ async function answers(server: NodeContainer, text: string): Promise<void> {
   await eventually(text, ask, (answer) => answer === 't', 60_000);
 }
 
-const isWritable = 'select writable from pgraft_get_cluster_status()';
-
 async function fill(server: NodeContainer, logical: boolean): Promise<void> {
-  server.create();
-  await server.reaches({ phase: 'waiting' });
-  server.configure({ initial_cluster: server.member, formation_token: 'f0'.repeat(16) });
-  server.exec(['pgraft-node', 'initialize']);
-  await answers(server, isWritable);
+  await formAlone(server);
   server.sql('create table kept as select generate_series(1, 100) as id', 'app');
   server.sql('revoke execute on function pgraft_get_events() from public', 'app');
   server.sql('grant execute on function pg_stat_statements_reset to app');
@@ -130,7 +125,7 @@ describe('a cluster of 7b03924', () => {
     old.removeContainer();
     const server = serverOf(image, logical);
     server.create();
-    await answers(server, isWritable);
+    await awaitWritable(server);
     const endpoint = { host: '127.0.0.1', port: Number(docker(['port', server.hostname, '5432']).split(':').at(-1)) };
     const notes: string[] = [];
     await updateExtensionsOf(healthyView(1), {

@@ -1,8 +1,9 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { major } from '../../support/postgres-version.js';
 import { docker, NodeContainer, setUp, tearDown } from './node-container.js';
 import { notFound } from './not-found.js';
 
-const data = '/var/lib/postgresql/17/main';
+const data = `/var/lib/postgresql/${major}/main`;
 let node: NodeContainer;
 
 beforeAll(setUp);
@@ -34,7 +35,7 @@ const sums = () => node.exec(['sh', '-c', `find ${data} -type f -exec sha256sum 
 describe('a node refuses, says why, and touches nothing', () => {
   it('S7: when the data directory came from elsewhere', async () => {
     node.configure();
-    node.exec(['sh', '-c', `mkdir -p 17 && initdb -D ${data} >/dev/null && rm -rf pgraft`]);
+    node.exec(['sh', '-c', `mkdir -p ${major} && initdb -D ${data} >/dev/null && rm -rf pgraft`]);
     const before = sums();
     docker(['restart', node.hostname]);
     const { message } = await node.reaches({ phase: 'refused', data: 'present' });
@@ -75,7 +76,7 @@ describe('R4: a node that has lost what made it a member', () => {
 
   it('its data waits for a primary to copy from, and stops at once nevertheless', async () => {
     await initialize();
-    whileStopped('mv 17/main 17/gone');
+    whileStopped(`mv ${major}/main ${major}/gone`);
     const { message } = await node.reaches({ phase: 'waiting', data: 'none', lost: 'yes' });
     expect(message).toContain('the data is lost but its Raft state is here: waits for a confirmed primary');
     expect(node.attempt(['pgrep', '-x', 'postgres'])).toEqual(notFound);
@@ -89,11 +90,11 @@ describe('R4: a node that has lost what made it a member', () => {
 
 describe('unfinished work', () => {
   it('starts over: a half-made data directory is never started', async () => {
-    node.exec(['sh', '-c', 'mkdir -p 17/main.new && echo 17 > 17/main.new/PG_VERSION']);
+    node.exec(['sh', '-c', `mkdir -p ${major}/main.new && echo ${major} > ${major}/main.new/PG_VERSION`]);
     docker(['restart', node.hostname]);
     await node.reaches({ phase: 'waiting', data: 'none' });
     await initialize();
-    expect(node.attempt(['test', '-e', '/var/lib/postgresql/17/main.new'])).toEqual(notFound);
+    expect(node.attempt(['test', '-e', `/var/lib/postgresql/${major}/main.new`])).toEqual(notFound);
   });
 
   it('goes on after a kill in the midst of it', async () => {

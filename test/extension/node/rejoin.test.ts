@@ -1,4 +1,5 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { major } from '../../support/postgres-version.js';
 import { docker, setUp, tearDown } from './node-container.js';
 import * as forked from './forked-nodes.js';
 import { dataDir, source, target } from './forked-nodes.js';
@@ -125,10 +126,10 @@ describe('data that cannot follow is cloned', () => {
     );
   });
 
-  const moved = 'cd 17; cp -a main main.new; printf other >main.new/pgraft.incarnation';
+  const moved = `cd ${major}; cp -a main main.new; printf other >main.new/pgraft.incarnation`;
   it.each([
-    ['in the midst of the copy', 'requested', 'cd 17; mkdir main.new; echo 17 >main.new/PG_VERSION'],
-    ['before the exchange', 'working', 'cd 17; mkdir main.new'],
+    ['in the midst of the copy', 'requested', `cd ${major}; mkdir main.new; echo ${major} >main.new/PG_VERSION`],
+    ['before the exchange', 'working', `cd ${major}; mkdir main.new`],
   ])('again when it was interrupted %s', async (_, state, change) => {
     forked.request('clone', { state });
     forked.whileAway(change);

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ensureImage } from '../../support/image.js';
 import { docker } from '../../support/node-container.js';
+import { major } from '../../support/postgres-version.js';
 
 const image = ensureImage();
 const volume = `pgtry-${process.pid}`;
@@ -112,7 +113,7 @@ describe('the volume of a server, which is only read,', () => {
   beforeAll(() => {
     // a self-signed certificate: openssl is what PostgreSQL itself uses
     const script = [
-      'mkdir -p 17/main/global && cd 17/main && touch postmaster.pid standby.signal',
+      `mkdir -p ${major}/main/global && cd ${major}/main && touch postmaster.pid standby.signal`,
       'openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -keyout server.key -out server.crt 2>/dev/null && chmod 600 server.key',
       `printf "work_mem = '16MB'\\nprimary_conninfo = 'host=nowhere'\\n" >postgresql.auto.conf`,
     ].join(' && ');
@@ -128,7 +129,7 @@ describe('the volume of a server, which is only read,', () => {
     expect(said).toContain('could not load server certificate file "/nowhere"');
     const alter = (line: string) => {
       const entry = ['--volume', `${volume}:/var/lib/postgresql`, '--entrypoint', 'bash', image];
-      docker(['run', '--rm', ...entry, '-c', `echo "${line}" >>17/main/postgresql.auto.conf`]);
+      docker(['run', '--rm', ...entry, '-c', `echo "${line}" >>${major}/main/postgresql.auto.conf`]);
     };
     alter("ssl_cert_file = 'server.crt'");
     const overruled = { reload: "ssl = 'on'\nssl_cert_file = '/nowhere'", options: mounted };

@@ -1,5 +1,6 @@
 /** Kinds of damage to the store of lost-cluster.ts. The seed chooses the segments and the bytes. */
 import { createHash } from 'node:crypto';
+import { major } from '../../support/postgres-version.js';
 import { seed } from '../../support/seed.js';
 import type { LostCluster } from './lost-cluster.js';
 
@@ -18,8 +19,8 @@ export interface Damage {
 const draw = (name: string, limit: number) =>
   createHash('sha256').update(`${seed} ${name}`).digest().readUInt32BE() % limit;
 
-const wal = 'archive/pgraft/17-1';
-const replayed = '/var/lib/postgresql/17/main.new';
+const wal = `archive/pgraft/${major}-1`;
+const replayed = `/var/lib/postgresql/${major}/main.new`;
 export const segmentFile = (segment: string) => `${wal}/${segment.slice(0, 16)}/${segment}-*`;
 export const timelineDirectory = (timeline: number) => `${wal}/0000000${timeline}00000000`;
 export const historyFile = (timeline: number) => `${wal}/0000000${timeline}.history`;

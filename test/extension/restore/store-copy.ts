@@ -4,6 +4,7 @@ import type { RecoveryTarget } from '../../../scripts/operations/backups/recover
 import { lineReport } from '../../../scripts/lib/report.js';
 import { restoreData, type RestoreDataOptions } from '../../../scripts/operations/backups/restore-data.js';
 import { ensureImage } from '../../support/image.js';
+import { major } from '../../support/postgres-version.js';
 import { docker, run } from '../../support/shell.js';
 import type { LostCluster } from './lost-cluster.js';
 
@@ -67,7 +68,7 @@ export class StoreCopy {
 
   /** In the restored data. */
   async ask(query: string, database = 'postgres'): Promise<string> {
-    const control = 'pg_ctl --silent --pgdata /var/lib/postgresql/17/main.restored';
+    const control = `pg_ctl --silent --pgdata /var/lib/postgresql/${major}/main.restored`;
     const script = `${control} --log /tmp/log --options '-c listen_addresses=' start
       trap '${control} stop' EXIT
       psql -XAt --dbname "$2" --command "$1"`;

@@ -5,26 +5,26 @@ ARG NODE
 FROM ${OBJECTS} AS build
 RUN install -D -t /out/usr/local/lib/sanitized "$(gcc -print-file-name=libasan.so.8)" "$(gcc -print-file-name=libubsan.so.1)"
 # A wrapper preloads the sanitizers into the server only. Shells and clients would map shadow memory for nothing.
-RUN mkdir -p /out/usr/lib/postgresql/17/plain \
+RUN mkdir -p /out/usr/lib/postgresql/$PG_MAJOR/plain \
  && for program in pgraft-voter pgraft-data; do \
-      mv /out/usr/lib/postgresql/17/bin/$program /out/usr/lib/postgresql/17/plain/ \
+      mv /out/usr/lib/postgresql/$PG_MAJOR/bin/$program /out/usr/lib/postgresql/$PG_MAJOR/plain/ \
       && printf '%s\n' '#!/bin/sh' \
            'export LD_LIBRARY_PATH=/usr/local/lib/sanitized' \
-           "exec /usr/lib/postgresql/17/plain/$program \"\$@\"" \
-           > /out/usr/lib/postgresql/17/bin/$program \
-      && chmod 755 /out/usr/lib/postgresql/17/bin/$program \
+           "exec /usr/lib/postgresql/$PG_MAJOR/plain/$program \"\$@\"" \
+           > /out/usr/lib/postgresql/$PG_MAJOR/bin/$program \
+      && chmod 755 /out/usr/lib/postgresql/$PG_MAJOR/bin/$program \
       || exit 1; \
     done \
  && printf '%s\n' '#!/bin/sh' \
       'export LD_PRELOAD="/usr/local/lib/sanitized/libasan.so.8 /usr/local/lib/sanitized/libubsan.so.1"' \
-      'exec /usr/lib/postgresql/17/plain/postgres "$@"' \
-      > /out/usr/lib/postgresql/17/bin/postgres \
- && chmod 755 /out/usr/lib/postgresql/17/bin/postgres
+      "exec /usr/lib/postgresql/$PG_MAJOR/plain/postgres \"\$@\"" \
+      > /out/usr/lib/postgresql/$PG_MAJOR/bin/postgres \
+ && chmod 755 /out/usr/lib/postgresql/$PG_MAJOR/bin/postgres
 
 FROM ${NODE}
 USER root
-RUN mkdir /usr/lib/postgresql/17/plain \
- && mv /usr/lib/postgresql/17/bin/postgres /usr/lib/postgresql/17/plain/
+RUN mkdir /usr/lib/postgresql/$PG_MAJOR/plain \
+ && mv /usr/lib/postgresql/$PG_MAJOR/bin/postgres /usr/lib/postgresql/$PG_MAJOR/plain/
 COPY --from=build /out/ /
 USER postgres
 # Leak detection is off because PostgreSQL does not free its memory before it exits.

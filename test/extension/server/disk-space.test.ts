@@ -2,12 +2,13 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { secrets } from '../../support/node-container.js';
+import { major } from '../../support/postgres-version.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { findLost, isAcknowledged, rangesQuery, type Range } from '../../support/write-record.js';
 import { ServerGroup, type Server } from './server-group.js';
 import { serving } from './serving.js';
 
-const disk = '/var/lib/postgresql/17';
+const disk = `/var/lib/postgresql/${major}`;
 /** Nodes 1 and 2 have their data on a small disk in memory, which a test can fill. */
 const smallDisk = (id: number) => (id === 3 ? [] : ['--tmpfs', `${disk}:size=1g,uid=999,gid=999,mode=0700`]);
 const login = { user: 'postgres', password: secrets.superuser_password, database: 'postgres' };

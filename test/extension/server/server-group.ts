@@ -5,6 +5,7 @@ import { onTestFailed } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { releasePorts, takePorts } from '../../support/ports.js';
 import { docker, NodeContainer, secrets, type Place } from '../../support/node-container.js';
+import { major } from '../../support/postgres-version.js';
 import { ensureSanitizedImage } from '../sanitized/image.js';
 
 const queryDeadline = 5_000;
@@ -16,7 +17,7 @@ const linesOfLog = 60;
 /** On the primary: how many standbys stream whose confirmations count. */
 export const streams = "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'";
 
-export const data = '/var/lib/postgresql/17/main';
+export const data = `/var/lib/postgresql/${major}/main`;
 export const raftState = '/var/lib/postgresql/pgraft';
 
 /** What pgraft_get_cluster_status() says, as far as tests ask. */

@@ -12,7 +12,7 @@ type Victim = (server: Server) => string | Promise<string>;
 const recovery = 20_000;
 
 /** How often PostgreSQL was started in this container. */
-const countStarts = (server: Server) => server.log().match(/starting PostgreSQL 17/g)?.length ?? 0;
+const countStarts = (server: Server) => server.log().match(/starting PostgreSQL \d/g)?.length ?? 0;
 /** How often its data was rewound or cloned, each time before one more start. */
 const countRejoins = (server: Server) => server.log().match(/the data is whole again, taken from/g)?.length ?? 0;
 

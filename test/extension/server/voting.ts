@@ -1,11 +1,12 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
+import { major } from '../../support/postgres-version.js';
 import type { Server, ServerGroup } from './server-group.js';
 import { healthy, serving, type Serving } from './serving.js';
 
 const recovery = 30_000;
-const programs = '/usr/lib/postgresql/17/bin';
+const programs = `/usr/lib/postgresql/${major}/bin`;
 const go = '/tmp/copy';
 
 /** A server keeps voting while PostgreSQL is down for a rewind or clone (decision 0023). */

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { lineReport } from '../../../scripts/lib/report.js';
 import { makeBackup } from '../../../scripts/operations/backups/make-backup.js';
 import { eventually } from '../../support/eventually.js';
+import { major } from '../../support/postgres-version.js';
 import { docker } from '../../support/shell.js';
 import { FaultCluster, type FaultServer } from '../fault-cluster.js';
 import { during } from '../fault.js';
@@ -12,7 +13,7 @@ import { lose } from '../verbs/losses.js';
 import { whole } from '../verify.js';
 
 const recovery = 120_000;
-const pgWal = '/var/lib/postgresql/17/main/pg_wal';
+const pgWal = `/var/lib/postgresql/${major}/main/pg_wal`;
 
 describe('what a cluster knows of its archive', () => {
   let cluster: FaultCluster;
@@ -59,7 +60,7 @@ describe('what a cluster knows of its archive', () => {
 
   it('has a missing history file, also after a failover and a restart, until a backup follows', async () => {
     const timeline = (await closeSegment(await cluster.primary())).slice(0, 8);
-    await store.change(`rm archive/archive/pgraft/17-1/${timeline}.history`);
+    await store.change(`rm archive/archive/pgraft/${major}-1/${timeline}.history`);
     expect(await store.attempt('verify-archive')).toContain(`${timeline}.history is missing`);
     // a new primary would archive the file again
     await store.goAway();

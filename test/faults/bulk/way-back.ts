@@ -1,4 +1,5 @@
 /** How a server came back to the cluster, by its log and its data directory. */
+import { major } from '../../support/postgres-version.js';
 import type { FaultServer } from '../fault-cluster.js';
 
 export type Way = 'streamed on' | 'rewound' | 'copied whole';
@@ -26,5 +27,5 @@ export function wayBackIn(log: string, exchanged: boolean): WayBack {
 
 /** Another one for a copy, which takes the place of the directory: an inode's number may come again, with the time of its birth it does not. */
 export async function dataDirectoryOf(server: FaultServer): Promise<string> {
-  return server.exec('stat', '--format', '%i %W', '/var/lib/postgresql/17/main');
+  return server.exec('stat', '--format', '%i %W', `/var/lib/postgresql/${major}/main`);
 }

@@ -61,7 +61,7 @@ export const mutants = {
     mix: 'all',
     revived: { object: '1c339b6:image/pgraft/rewind/mark_wal_end.c', file: 'node/mark_wal_end.c' },
     edits: [
-      { file: 'Dockerfile', from: '\nFROM ${BASE}\n', to: `${compileMarker}\nFROM \${BASE}\n` },
+      { file: 'Dockerfile', from: '\nFROM base\n', to: `${compileMarker}\nFROM base\n` },
       { file: 'node/rewind.sh', from: ' || ! has_own_checkpoint', to: '' },
       { file: 'node/rewind.sh', from: ' && is_own_checkpoint "${common[@]}"', to: '' },
       { file: 'node/rewind.sh', from: '|| recover_to_end\n', to: `|| ${markWalEnd} || recover_to_end\n` },

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../support/eventually.js';
+import { major } from '../../support/postgres-version.js';
 import { superuser, type FaultCluster, type FaultServer } from '../fault-cluster.js';
 import { during } from '../fault.js';
 import { restart } from '../verbs/containers.js';
@@ -47,7 +48,7 @@ export function occasionOf(
 }
 
 function clone(standby: FaultServer): Occasion {
-  const isUnderWay = (pathOn: PathOn) => existsSync(pathOn(standby, '17/main.new'));
+  const isUnderWay = (pathOn: PathOn) => existsSync(pathOn(standby, `${major}/main.new`));
   return {
     isUnderWay,
     begin: async (pathOn) => {

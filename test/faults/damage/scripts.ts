@@ -1,4 +1,5 @@
 /** Shell functions that spoil files of a server's volume, in whose directory they run; files keep their owner. */
+import { major } from '../../support/postgres-version.js';
 export const damageFunctions = `
   newest_of() { # that of the greater version: bytes 8 to 15
     v1=$(od -An -tu8 -j8 -N8 pgraft/raft/metadata1 2>/dev/null || echo 0)
@@ -11,11 +12,11 @@ export const damageFunctions = `
   closed() { ls pgraft/raft/[0-9]*-[0-9]*; }
   snapshot() { ls pgraft/raft/snapshot-* | grep -v meta | tail -n 1; }
   wal() { # the newest that has a record
-    for f in $(ls -r 17/main/pg_wal/ | grep -E '^[0-9A-F]{24}$'); do
-      if pg_waldump --limit 1 "17/main/pg_wal/$f" >/dev/null 2>&1; then echo "17/main/pg_wal/$f"; return; fi
+    for f in $(ls -r ${major}/main/pg_wal/ | grep -E '^[0-9A-F]{24}$'); do
+      if pg_waldump --limit 1 "${major}/main/pg_wal/$f" >/dev/null 2>&1; then echo "${major}/main/pg_wal/$f"; return; fi
     done
   }
-  history() { ls 17/main/pg_wal/*.history | tail -n 1; }
+  history() { ls ${major}/main/pg_wal/*.history | tail -n 1; }
   has_bytes() { [ -s "$1" ] || { echo "nothing to spoil in '$1'" >&2; exit 1; }; }
   cut() { for f in "$@"; do has_bytes "$f"; truncate -s $(($(stat -c %s "$f") / 2)) "$f"; done; }
   empty() { for f in "$@"; do has_bytes "$f"; truncate -s 0 "$f"; done; }

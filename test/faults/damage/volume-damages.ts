@@ -1,19 +1,20 @@
 /** Spoilt files of the data directory, and of what the bootstrap has handed over. */
+import { major } from '../../support/postgres-version.js';
 import { anew, same, told, type Damage, type Needs } from './damage.js';
 
-const chain = '17/main/pgraft.chain';
+const chain = `${major}/main/pgraft.chain`;
 const ofChain = /promotion history is damaged/;
 const pgraftsOwn: readonly Damage[] = [
   {
     file: 'pgraft.incarnation',
     damage: 'missing',
-    script: 'rm 17/main/pgraft.incarnation',
+    script: `rm ${major}/main/pgraft.incarnation`,
     ending: anew(/may not be whole/),
   },
   {
     file: 'pgraft.incarnation',
     damage: 'a bit flipped',
-    script: 'flip 17/main/pgraft.incarnation',
+    script: `flip ${major}/main/pgraft.incarnation`,
     ending: anew(/do not belong together/),
   },
   { file: 'pgraft.chain', damage: 'cut off', script: `cut ${chain}`, ending: anew(ofChain) },
@@ -30,33 +31,33 @@ const pgraftsOwn: readonly Damage[] = [
 const reinit = 'npm run reinit';
 const restartpoint: Needs = 'a restartpoint of its timeline';
 const data: readonly Damage[] = [
-  { file: 'PG_VERSION', damage: 'missing', script: 'rm 17/main/PG_VERSION', ending: told('PG_VERSION', reinit) },
+  { file: 'PG_VERSION', damage: 'missing', script: `rm ${major}/main/PG_VERSION`, ending: told('PG_VERSION', reinit) },
   {
     file: 'PG_VERSION',
     damage: 'a bit flipped',
-    script: 'flip 17/main/PG_VERSION 0',
+    script: `flip ${major}/main/PG_VERSION 0`,
     ending: told('PG_VERSION', reinit),
   },
   {
     file: 'pg_control',
     damage: 'cut off',
-    script: 'truncate -s 100 17/main/global/pg_control',
+    script: `truncate -s 100 ${major}/main/global/pg_control`,
     ending: told('pg_control', reinit),
     telling: true,
   },
   {
     file: 'pg_control',
     damage: 'a bit flipped',
-    script: 'flip 17/main/global/pg_control 40',
+    script: `flip ${major}/main/global/pg_control 40`,
     ending: told('pg_control has a wrong checksum', reinit),
   },
   {
     file: 'pg_control',
     damage: 'missing',
-    script: 'rm 17/main/global/pg_control',
+    script: `rm ${major}/main/global/pg_control`,
     ending: told('pg_control', reinit),
   },
-  { file: 'standby.signal', damage: 'missing', script: 'rm 17/main/standby.signal', ending: same },
+  { file: 'standby.signal', damage: 'missing', script: `rm ${major}/main/standby.signal`, ending: same },
   { file: 'the newest WAL', damage: 'missing', script: 'rm "$(wal)"', ending: same },
   { file: 'the newest WAL', damage: 'a bit flipped', script: 'flip "$(wal)" 8300', ending: same },
   { file: 'the newest history file', damage: 'missing', script: 'rm "$(history)"', ending: same, needs: restartpoint },
@@ -71,7 +72,7 @@ const data: readonly Damage[] = [
   {
     file: 'a table',
     damage: 'a bit flipped',
-    script: 'flip "17/main/$RELATION" 5000',
+    script: `flip "${major}/main/$RELATION" 5000`,
     ending: told('pages', reinit),
     reads: /invalid page in block 0/,
     telling: true,
@@ -79,13 +80,13 @@ const data: readonly Damage[] = [
   {
     file: 'pg_xact',
     damage: 'missing',
-    script: 'rm 17/main/pg_xact/*',
+    script: `rm ${major}/main/pg_xact/*`,
     ending: told('pg_xact', reinit),
   },
   {
     file: 'postgresql.auto.conf',
     damage: 'changed',
-    script: 'put 17/main/postgresql.auto.conf nonsense',
+    script: `put ${major}/main/postgresql.auto.conf nonsense`,
     ending: told('postgresql.auto.conf', reinit),
   },
 ];

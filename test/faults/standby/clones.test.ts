@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { major } from '../../support/postgres-version.js';
 import { during } from '../fault.js';
 import { kill, start } from '../verbs/containers.js';
 import { fillDisk } from '../verbs/disk.js';
@@ -15,14 +16,14 @@ describe('a clone', () => {
   it('waits for room and says so, also if the data is larger than it seems', async () => {
     const { cluster, primary, one } = three();
     // pg_basebackup copies it, and no estimate counts it
-    await primary.onVolume('fallocate --length 400M 17/main/ballast; chown postgres 17/main/ballast');
+    await primary.onVolume(`fallocate --length 400M ${major}/main/ballast; chown postgres ${major}/main/ballast`);
     await during(fillDisk(cluster, one, 400 * megabyte), async () => {
       await one.query('SELECT pg_promote(false)');
       await logs(one, 'before it fills the disk', 40_000);
       await one.node.reaches({ message: /^no room for a copy .* make room on its disk; the copy begins as soon/ });
       expect(one.node.attempt(['pgrep', 'pg_basebackup']).stdout).toBe('');
       expect(await one.log()).not.toContain('No space left on device');
-      await primary.onVolume('rm 17/main/ballast');
+      await primary.onVolume(`rm ${major}/main/ballast`);
     });
     await whole(cluster, 60_000);
   });

@@ -1,6 +1,7 @@
 /** A new cluster of three for each test of a file: these faults leave traces, such as the count of clones. */
 import { afterAll, beforeEach } from 'vitest';
 import { eventually } from '../../support/eventually.js';
+import { major } from '../../support/postgres-version.js';
 import { FaultCluster, type FaultClusterOptions, type FaultServer } from '../fault-cluster.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import { whole } from '../verify.js';
@@ -59,5 +60,5 @@ export async function setOn(server: FaultServer, name: string, value: string): P
 export async function writeSegment(primary: FaultServer, id: number): Promise<string> {
   await primary.query(`SET synchronous_commit = local; INSERT INTO note VALUES (${id})`);
   const [row] = await primary.query<{ name: string }>('SELECT pg_walfile_name(pg_switch_wal()) AS name');
-  return `17/main/pg_wal/${row?.name ?? ''}`;
+  return `${major}/main/pg_wal/${row?.name ?? ''}`;
 }

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { major } from '../../support/postgres-version.js';
 import type { FaultServer } from '../fault-cluster.js';
 import { kill, start } from '../verbs/containers.js';
 import { blockStreaming } from '../verbs/network.js';
@@ -10,7 +11,9 @@ const three = ownCluster('replay-crash');
 /** Replay needs the file of a table, and finds a directory. */
 async function breakReplay(primary: FaultServer, standby: FaultServer, id: number): Promise<void> {
   await kill(standby).inject();
-  const [row] = await primary.query<{ path: string }>("SELECT '17/main/' || pg_relation_filepath('note') AS path");
+  const [row] = await primary.query<{ path: string }>(
+    `SELECT '${major}/main/' || pg_relation_filepath('note') AS path`,
+  );
   await primary.query(`SET synchronous_commit = local; INSERT INTO note VALUES (${id})`);
   await standby.onVolume(`rm ${row?.path ?? ''}; install -d -o postgres ${row?.path ?? ''}`);
   await start(standby);

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { statusPage } from '../../../scripts/status/status-page.js';
 import { eventually } from '../../support/eventually.js';
+import { major } from '../../support/postgres-version.js';
 import { docker } from '../../support/shell.js';
 import type { FaultServer } from '../fault-cluster.js';
 import { openScripts } from '../scripts-on.js';
@@ -58,7 +59,7 @@ describe('a standby whose replication stands still for a minute', () => {
     );
     await becomesTrue(one, `pg_last_wal_receive_lsn() >= '${confirmed}'`);
     const [{ path } = { path: '' }] = await primary.query<{ path: string }>(
-      "SELECT '17/main/pg_wal/' || pg_walfile_name($1) AS path",
+      `SELECT '${major}/main/pg_wal/' || pg_walfile_name($1) AS path`,
       [confirmed],
     );
     await one.exec('sh', '-c', `printf damaged | dd of=${path} bs=1 seek=48 conv=notrunc status=none`);

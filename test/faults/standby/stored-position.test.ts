@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
+import { major } from '../../support/postgres-version.js';
 import { says } from '../says.js';
 import { blockStreaming } from '../verbs/network.js';
 import { whole } from '../verify.js';
@@ -15,7 +16,7 @@ it('R3: a standby that is cloned stores the end of the WAL behind a missing segm
   await writeSegment(primary, 2);
   // Replay ends inside the segment before the missing one, at a record that crosses into it.
   const [{ missing } = { missing: '' }] = await primary.query<{ missing: string }>(
-    "SELECT '17/main/pg_wal/' || pg_walfile_name(pg_logical_emit_message(true, 'test', repeat('x', 5 << 20))) AS missing",
+    `SELECT '${major}/main/pg_wal/' || pg_walfile_name(pg_logical_emit_message(true, 'test', repeat('x', 5 << 20))) AS missing`,
   );
   await writeSegment(primary, 3);
   await writeSegment(primary, 4);

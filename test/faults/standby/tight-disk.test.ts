@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
+import { major } from '../../support/postgres-version.js';
 import type { FaultCluster, FaultServer } from '../fault-cluster.js';
 import { kill, start, stop } from '../verbs/containers.js';
 import { blockStreaming } from '../verbs/network.js';
@@ -92,7 +93,7 @@ describe('R31: a server whose disk is 70 % full', () => {
     await leaveBehind(primary, one, []);
     const command = `npm run reinit -- ${one.name} --in-place`;
     await one.node.reaches({ phase: 'rejoining', message: new RegExp(command) }, 60_000);
-    await one.exec('test', '-s', '17/main/pgraft.incarnation');
+    await one.exec('test', '-s', `${major}/main/pgraft.incarnation`);
     const incarnation = await one.exec('cat', 'pgraft/incarnation');
 
     const scripts = openCheckout(cluster);
@@ -106,7 +107,7 @@ describe('R31: a server whose disk is 70 % full', () => {
       const held = await holdCopies(primary);
       const reinit = scripts.npm('reinit', one.name, '--in-place');
       await held.begun(one);
-      await one.exec('test', '!', '-e', '17/main/PG_VERSION');
+      await one.exec('test', '!', '-e', `${major}/main/PG_VERSION`);
       const { current_term: term } = await primary.status();
       await kill(primary).inject();
       await start(other);

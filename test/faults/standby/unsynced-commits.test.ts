@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { major } from '../../support/postgres-version.js';
 import { during } from '../fault.js';
 import { powerCut } from '../verbs/power.js';
 import { whole } from '../verify.js';
@@ -19,7 +20,7 @@ it('a standby starts after a power cut, although pg_control counts transactions 
   await becomesTrue(one, `(SELECT split_part(next_xid, ':', 2)::int > ${page} FROM pg_control_checkpoint())`);
   // as PostgreSQL prepares them: no program can take the segment size from these
   const prepare = 'for n in $(seq 10 99); do truncate -s 4M 0000000100000000000001$n; done; sync .';
-  await one.exec('sh', '-ec', `cd /var/lib/postgresql/17/main/pg_wal; ${prepare}`);
+  await one.exec('sh', '-ec', `cd /var/lib/postgresql/${major}/main/pg_wal; ${prepare}`);
   await during(powerCut(cluster, [one]), async () => Promise.resolve());
 
   await whole(cluster, 60_000);

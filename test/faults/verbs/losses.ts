@@ -1,5 +1,6 @@
 /** Losses of what a server keeps on its disk, as when files are deleted, or the disk is replaced by an empty one. */
 import { eventually } from '../../support/eventually.js';
+import { major } from '../../support/postgres-version.js';
 import type { FaultCluster, FaultServer } from '../fault-cluster.js';
 import type { Fault } from '../fault.js';
 import { kill, start } from './containers.js';
@@ -8,7 +9,7 @@ import { kill, start } from './containers.js';
 const removals = {
   'Raft log': 'rm -r pgraft/raft',
   'Raft directory': 'rm -r pgraft',
-  'data directory': 'rm -r 17/main',
+  'data directory': `rm -r ${major}/main`,
   volume: 'find . -mindepth 1 -delete',
 } as const;
 

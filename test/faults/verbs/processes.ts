@@ -1,4 +1,5 @@
 /** Faults of single processes inside a server: killed, or stopped for a while. */
+import { major } from '../../support/postgres-version.js';
 import { run, type Ended } from '../../support/shell.js';
 import { engineOf, type Fault, type Victim } from '../fault.js';
 import { inTurn } from '../turns.js';
@@ -10,7 +11,7 @@ const titles = {
   'role worker': ['^postgres: .*pgraft role'],
   'WAL receiver or sender': ['^postgres: .*walreceiver', '^postgres: .*walsender'],
   'startup process or checkpointer': ['^postgres: .*startup', '^postgres: .*checkpointer'],
-  postmaster: ['^(/usr/lib/postgresql/17/bin/)?postgres -D '],
+  postmaster: [`^(/usr/lib/postgresql/${major}/bin/)?postgres -D `],
 } as const;
 
 export type ProcessName = keyof typeof titles;

@@ -1,6 +1,7 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
+import { major } from '../../support/postgres-version.js';
 import { application, FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import type { Scripts } from '../scripts-on.js';
@@ -189,7 +190,7 @@ describe('npm run verify, after the files of one standby were changed,', () => {
     for (const table of ['one', 'two', 'three']) {
       await primary.query(filled(table), [], application);
       const [row] = await primary.query<{ name: string }>('SELECT pg_walfile_name(pg_switch_wal()) AS name');
-      names.push(`17/main/pg_wal/${row?.name ?? ''}`);
+      names.push(`${major}/main/pg_wal/${row?.name ?? ''}`);
     }
     const [, middle = ''] = names;
     await primary.query('CHECKPOINT');

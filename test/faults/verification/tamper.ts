@@ -1,5 +1,6 @@
 /** Changes one server's files behind PostgreSQL's back, as a bad disk or a wrong rewind does. */
 import { everyStandbyReplayed } from '../../support/missing-rows.js';
+import { major } from '../../support/postgres-version.js';
 import { application, type FaultCluster, type FaultServer } from '../fault-cluster.js';
 import { start, stop } from '../verbs/containers.js';
 import { whole } from '../verify.js';
@@ -43,10 +44,10 @@ export const markDead = eachLine(1, 'vec($page, $pointer + 2, 8) |= 1');
 
 /** Appends the pages after the first of the file at `source`, as if both relations had got the same file. */
 export function appendPages(source: string): Edit['change'] {
-  return (path) => `tail -c +8193 17/main/${source} >> ${path}`;
+  return (path) => `tail -c +8193 ${major}/main/${source} >> ${path}`;
 }
 
-const pgChecksums = 'setpriv --reuid postgres --regid postgres --clear-groups pg_checksums --no-sync --pgdata 17/main';
+const pgChecksums = `setpriv --reuid postgres --regid postgres --clear-groups pg_checksums --no-sync --pgdata ${major}/main`;
 
 /** Gives the pages in a stopped server's volume valid checksums. */
 export const renewChecksums = `${pgChecksums} --disable\n${pgChecksums} --enable`;
@@ -64,7 +65,7 @@ export async function tamper(cluster: FaultCluster, standby: FaultServer, edits:
       [relation],
       application,
     );
-    commands[checksum].push(change(`17/main/${row?.path ?? ''}`));
+    commands[checksum].push(change(`${major}/main/${row?.path ?? ''}`));
   }
   await stop(standby).inject();
   await standby.onVolume([...commands.valid, renewChecksums, ...commands.wrong].join('\n'));

@@ -74,6 +74,7 @@ describe('PostgreSQL settings', () => {
       'compute_query_id',
       'default_text_search_config',
       'hot_standby_feedback',
+      'io_method',
       'jit',
       'log_line_prefix',
       'log_timezone',

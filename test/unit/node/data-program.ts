@@ -19,7 +19,7 @@ const files = [
     .map((name) => `tools/${name}`),
 ];
 
-const flags = ['-std=gnu11', '-O1', '-Wall', '-Wextra', '-Werror', '-I.'];
+const flags = ['-std=gnu11', '-O1', '-Wall', '-Wextra', '-Werror', '-I.', '-DPG_MAJOR=17'];
 
 function hashOfSources(): string {
   const hash = createHash('sha256').update(flags.join(' '));

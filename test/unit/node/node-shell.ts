@@ -142,7 +142,12 @@ export class NodeShell {
       input,
       encoding: 'utf8',
       timeout: deadline,
-      env: { PATH: `${this.root}/bin:${process.env['PATH'] ?? ''}`, PGRAFT_ROOT: this.root, ...environment },
+      env: {
+        PATH: `${this.root}/bin:${process.env['PATH'] ?? ''}`,
+        PGRAFT_ROOT: this.root,
+        PG_MAJOR: '17',
+        ...environment,
+      },
     });
     if (error !== undefined) throw error;
     return { status, stdout, stderr };

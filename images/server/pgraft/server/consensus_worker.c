@@ -31,7 +31,7 @@
 #include "server/settings.h"
 #include "server/shared.h"
 
-PGDLLEXPORT void pgraft_consensus_main(Datum arg) pg_attribute_noreturn();
+PGDLLEXPORT _Noreturn void pgraft_consensus_main(Datum arg);
 
 static volatile sig_atomic_t stop_requested;
 static volatile sig_atomic_t reload_requested;

@@ -30,6 +30,7 @@
 #include "server/settings.h"
 #include "server/slots.h"
 #include "server/sync_setting.h"
+#include "server/versions.h"
 #include "server/wal_end.h"
 #include "server/wal_hold.h"
 
@@ -223,7 +224,7 @@ pgraft_step_await_promotion(void)
 {
 	pgraft_end_conflicts();
 	if (summarize_wal)
-		SetWalSummarizerLatch();
+		WakeupWalSummarizer();
 }
 
 /*

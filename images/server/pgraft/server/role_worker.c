@@ -30,7 +30,7 @@
 #include "server/wal_end.h"
 #include "server/wal_hold.h"
 
-PGDLLEXPORT void pgraft_role_main(Datum arg) pg_attribute_noreturn();
+PGDLLEXPORT _Noreturn void pgraft_role_main(Datum arg);
 
 /* Time between ticks.  It is short while we wait for something that does not set our latch (promotion, reload). */
 #define BUSY_WAIT_MS  5

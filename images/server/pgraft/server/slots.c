@@ -109,7 +109,7 @@ pgraft_slots_drop_all(void)
 	pgraft_slots_drop_except(NULL, 0);
 }
 
-/* An invalidated slot retains no WAL, although a standby can still stream on it.  Drop it, so that it is recreated. */
+/* An invalidated slot retains no WAL, and in PostgreSQL 18 refuses a stream.  Drop it, so that it is recreated. */
 static bool
 is_usable(const char *name)
 {

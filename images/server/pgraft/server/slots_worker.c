@@ -32,7 +32,7 @@
 #include "server/shared.h"
 #include "server/slot_record.h"
 
-PGDLLEXPORT void pgraft_slots_main(Datum arg) pg_attribute_noreturn();
+PGDLLEXPORT _Noreturn void pgraft_slots_main(Datum arg);
 
 /* Time between ticks, with and without a consumer that may be waiting.  No confirmation sets our latch. */
 #define BUSY_WAIT_MS 10

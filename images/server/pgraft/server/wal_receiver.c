@@ -20,6 +20,7 @@
 #include "server/segment_file.h"
 #include "server/shared.h"
 #include "server/stream.h"
+#include "server/versions.h"
 #include "server/wal_receiver.h"
 
 /* How long a connected receiver waits for this server to follow that primary, and how often it checks. */
@@ -133,11 +134,13 @@ note_failure(const ErrorData *error)
 {
 	PgraftStreamFailures *failures = &pgraft_shared->stream_failures;
 	const bool from_stream = strcmp(error->message_id, "could not receive data from WAL stream: %s") == 0;
+	/* PostgreSQL 18 begins with the receiver's name, which would leave the status too little room for the cause. */
+	const char *cause = strstr(error->message, "could not connect to the primary server");
 
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	failures->count++;
 	failures->wal_missing = from_stream && names_segment(error->message);
-	strlcpy(failures->last, error->message, sizeof failures->last);
+	strlcpy(failures->last, cause != NULL ? cause : error->message, sizeof failures->last);
 	failures->last[strcspn(failures->last, "\n")] = '\0';
 	for (char *c = failures->last; *c != '\0'; c++)
 		if (*c < ' ' || *c > '~')

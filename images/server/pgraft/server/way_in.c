@@ -32,7 +32,7 @@
 #include "server/settings.h"
 #include "server/way_in.h"
 
-PGDLLEXPORT void pgraft_way_in_main(Datum arg) pg_attribute_noreturn();
+PGDLLEXPORT _Noreturn void pgraft_way_in_main(Datum arg);
 
 #define WORKER_NAME		"pgraft way in"
 #define CHECK_SECONDS	10

@@ -82,7 +82,7 @@ read_control_file(const char *directory, PgraftData *data)
 	data->recovery_point = 0;
 	data->redo = 0;
 	data->was_standby = false;
-	if (!complete || get(control, CONTROL_VERSION) != CONTROL_VERSION_17 || !control_is_intact(control) ||
+	if (!complete || get(control, CONTROL_VERSION) != OWN_CONTROL_VERSION || !control_is_intact(control) ||
 		!is_segment_size(get(control, CONTROL_SEGMENT_SIZE)))
 		return;
 	data->wal.segment_size = get(control, CONTROL_SEGMENT_SIZE);

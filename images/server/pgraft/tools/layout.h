@@ -1,6 +1,6 @@
 /*
  * layout.h
- *	  The offsets that pgraft-data reads in PostgreSQL 17's files.  layout.c checks them against PostgreSQL's headers
+ *	  The offsets that pgraft-data reads in PostgreSQL's files.  layout.c checks them against PostgreSQL's headers
  *	  when the image is built.
  */
 #ifndef PGRAFT_LAYOUT_H
@@ -15,9 +15,9 @@
 #define CONTROL_RECOVERY_POINT		136
 #define CONTROL_RECOVERY_TIMELINE	144
 #define CONTROL_SEGMENT_SIZE		228
-#define CONTROL_CHECK				288
-#define CONTROL_SIZE				292 /* with the checksum */
-#define CONTROL_VERSION_17			1700
+#define CONTROL_CHECK				(PG_MAJOR < 18 ? 288 : 292)
+#define CONTROL_SIZE				(CONTROL_CHECK + 4)
+#define OWN_CONTROL_VERSION			(PG_MAJOR * 100)
 
 /* The values of CONTROL_STATE that a standby leaves. */
 #define STATE_STANDBY_STOPPED 2
@@ -25,7 +25,7 @@
 
 /* A page of WAL: offsets in its header, flags in PAGE_INFO. */
 #define WAL_PAGE_SIZE	   8192
-#define PAGE_MAGIC		   0xD116
+#define PAGE_MAGIC		   (PG_MAJOR < 18 ? 0xD116 : 0xD118)
 #define PAGE_INFO		   2
 #define PAGE_POSITION	   8
 #define PAGE_REST		   16

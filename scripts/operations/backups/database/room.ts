@@ -1,5 +1,6 @@
 /** Whether the disks have room for a copy of a database. A full disk would stop the live one too. */
 import { commandName } from '../../../../base/commands.mjs';
+import { versionInShell } from '../../../../cluster/postgres-version.js';
 import type { Docker } from '../../../access/docker.js';
 import { UserError } from '../../../lib/errors.js';
 import { sizeText } from '../../../status/format.js';
@@ -15,7 +16,7 @@ export interface Sizes {
 
 /** With less, a primary gives up WAL that waits for the archive (images/server/node/pgraft-archive). */
 const reserve = 2 ** 30;
-const command = ['stat', '--file-system', '--format', '%i %a %S', '/var/lib/postgresql/17'];
+const command = ['sh', '-c', `stat --file-system --format '%i %a %S' /var/lib/postgresql/${versionInShell}`];
 
 /** @param servers their containers @throws UserError also when a server cannot be asked */
 export async function expectRoom(docker: Docker, servers: readonly string[], sizes: Sizes): Promise<void> {

@@ -26,6 +26,7 @@ vi.mock('../../../../scripts/access/docker.js', () => ({
   openDocker: () => ({
     objects: async (prefix: string) => Promise.resolve({ containers: world.running.filter((one) => one === prefix) }),
   }),
+  answeringObjects: async () => Promise.resolve({ containers: [] }),
 }));
 
 const defaults = parseSettings({});

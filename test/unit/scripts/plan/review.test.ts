@@ -217,6 +217,12 @@ const cases: readonly Case[] = [
     status: 2,
   },
   { title: 'other PostgreSQL ports', after: { ...deployed, postgresPort: 6432 }, level: 'careful', status: 2 },
+  {
+    title: 'another version of PostgreSQL',
+    after: { ...deployed, image: 'postgres-pgraft:18-f5e4d3c2b1a0' },
+    level: 'careful',
+    status: 2,
+  },
   { title: 'other Raft ports', after: { ...deployed, raftPort: 7101 }, level: 'dangerous', status: 3 },
   { title: 'volumes replaced', after: { ...deployed, volumeLabel: 'payments' }, level: 'dangerous', status: 3 },
   {

@@ -76,6 +76,22 @@ describe('the archive to restore from', () => {
     expect(await inherited({ packages: ['less'], backup: true })).toEqual({ preloadLibraries: ['pg_cron'] });
   });
 
+  it.each([
+    [17, 18],
+    [18, 17],
+  ])('of PostgreSQL %i is read by that version, with its own packages, where %i is declared', async (own, other) => {
+    const of = (version: number) => ({ postgresVersion: version, packages: [`postgresql-${version}-cron`] });
+    openArchive('one', backup);
+    recordSource(
+      hookCluster(checkSettings({ ...settings, ...of(own) }, 'test'), `postgres-pgraft:${own}-0a1b2c3d4e5f`),
+    );
+    const declared = checkSettings({ ...of(other), postgresRelease: `${other}.1` }, 'test');
+    const used = { ...declared, ...inheritedSettings(await chooseArchive(live, settings), declared) };
+    expect(used).toMatchObject({ ...of(own), postgresRelease: `${own}.0` });
+    // a release refuses a key that it does not know
+    expect(JSON.stringify(readArchives('one')).includes('postgresVersion')).toBe(own === 18);
+  });
+
   it("supplies the store's certificate on a machine that lacks the file", () => {
     const s3 = { bucket: 'backups', endpoint: 'store.example.org', region: 'here', path: '/', certificate: 'lost.pem' };
     const archive = { name: 'one', encryption: 'x', s3: { ...s3, key: 'k', secret: 's', certificate: btoa('PEM') } };

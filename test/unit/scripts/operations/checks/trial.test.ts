@@ -17,12 +17,17 @@ const cluster: HookCluster = {
 };
 
 /** A Docker with `volumes`, whose containers end as given; `asked` receives their arguments. */
-function toolsWith(volumes: string[], ended: Partial<Ended>, asked: (readonly string[])[] = []) {
+function toolsWith(
+  volumes: string[],
+  ended: Partial<Ended>,
+  asked: (readonly string[])[] = [],
+  containers = [container(1)],
+) {
   const engine = fakeEngine((args) => {
     asked.push(args);
     return ended;
   });
-  return { docker: { ...fakeDocker([], () => ok(), { volumes }), ...openEngines(engine) } };
+  return { docker: { ...fakeDocker(containers, () => ok(), { volumes }), ...openEngines(engine) } };
 }
 
 describe('settings are tried', () => {
@@ -43,6 +48,12 @@ describe('settings are tried', () => {
     await trySettings({ ...cluster, reloadable: "ssl = 'on'" }, tools);
     const volumes = asked.map((line) => line[line.indexOf('--volume') + 1]?.split(':')[0]);
     expect(volumes).toEqual(['pgraft-primary-data', 'pgraft-replica1-data']);
+  });
+
+  it('with every volume, where no container tells the version of the data', async () => {
+    const asked: string[][] = [];
+    await trySettings(cluster, toolsWith(['pgraft-replica1-data', 'pgraft-primary-data'], {}, asked, []));
+    expect(asked).toHaveLength(2);
   });
 
   const tried = async (stderr: string) => trySettings(cluster, toolsWith([], { exitCode: 1, stderr }));

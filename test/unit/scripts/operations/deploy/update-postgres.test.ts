@@ -79,7 +79,7 @@ describe('a release that is asked for', () => {
     vi.stubEnv('PGRAFT_POSTGRES_RELEASE', '');
     requestRelease(newer, prefix);
     expect(loadSettings(projectDirectory).postgresRelease).toBe(newer);
-    const tags = [undefined, older, newer].map((release) => imageTag(projectDirectory, [], release));
+    const tags = [undefined, older, newer].map((postgresRelease) => imageTag(projectDirectory, { postgresRelease }));
     expect(new Set(tags).size).toBe(3);
   });
 
@@ -91,7 +91,9 @@ describe('a release that is asked for', () => {
   });
 
   it.each(['17', '16.4', '18.1-1', '17.12 && true', '17.12;'])('%s is no release of PostgreSQL 17', (text) => {
-    expect(() => parseSettings({ context: { postgresRelease: text } })).toThrow('no release of PostgreSQL 17');
+    expect(() => parseSettings({ context: { postgresRelease: text } })).toThrow(
+      /no release of PostgreSQL.* postgresql-17/,
+    );
   });
 });
 
