@@ -11,8 +11,8 @@ export type Work = Partial<Record<Reading, number>>;
 
 /** Milliseconds of work before its speed is believed. */
 const warmUp = 3_000;
-/** With one job, on the machine of docs/reference/performance.md. */
-const secondsAGigabyte = 35;
+/** For narrow rows, on the machine of docs/reference/performance.md. */
+const secondsAGigabyte = 60;
 /** Of a table with one index. */
 const readsOfEachByte = 6;
 

@@ -354,7 +354,7 @@ function ledBy(count: number, leader: number): ClusterView {
   };
 }
 
-const cost = 'all data, 1.0 TiB on each server, and takes about 9h 58m';
+const cost = 'all data, 1.0 TiB on each server, and takes about 17h 4m';
 
 describe('the review of a plan', () => {
   it.each(cases)('of $title', async ({ title, level, status, ...rest }) => {

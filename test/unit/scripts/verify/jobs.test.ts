@@ -99,7 +99,7 @@ describe('the estimate', () => {
 
   it('of a review grows with the size, and with a limit on the rate', () => {
     expect(durationText(1024 ** 2, { jobs: 2 })).toBe('about 1m');
-    expect(durationText(1024 ** 4, { jobs: 2 })).toBe('about 9h 58m');
+    expect(durationText(1024 ** 4, { jobs: 2 })).toBe('about 17h 4m');
     expect(durationText(1024 ** 4, { jobs: 2, maxRate: 50 * 1024 ** 2 })).toBe('about 1d 10h');
   });
 });
