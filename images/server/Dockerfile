@@ -13,13 +13,14 @@ ARG PG_MAJOR=17
 ENV PG_MAJOR=${PG_MAJOR}
 # Debian 13 has only PostgreSQL 17. Another version comes from the PostgreSQL project's repository, unless the base image
 # names one. That is built for the same Debian, so collations stay. pgBackRest stays Debian's, which the tests use.
+# So does 17, which a newer image also has: it serves until the upgrade.
 RUN [ "$PG_MAJOR" != 17 ] || exit 0; \
     sources=/etc/apt/sources.list.d/postgresql.list \
  && apt-get -o Acquire::Languages=none update \
  && cd /tmp && apt-get download postgresql-client-common \
  && dpkg-deb --fsys-tarfile *.deb | tar -xO ./usr/share/postgresql-common/pgdg/apt.postgresql.org.asc > /usr/share/keyrings/postgresql.asc \
  && { [ -e $sources ] || echo 'deb [signed-by=/usr/share/keyrings/postgresql.asc] http://apt.postgresql.org/pub/repos/apt trixie-pgdg main' > $sources; } \
- && printf 'Package: pgbackrest\nPin: release o=apt.postgresql.org\nPin-Priority: 100\n' > /etc/apt/preferences.d/postgresql \
+ && printf 'Package: pgbackrest /postgresql.*-17(-|$)/\nPin: release o=apt.postgresql.org\nPin-Priority: 100\n' > /etc/apt/preferences.d/postgresql \
  && { apt-get -o Acquire::Languages=none update --error-on=any \
       || { echo "PostgreSQL $PG_MAJOR comes from apt.postgresql.org, which cannot be read. Let the build reach it, or set postgresVersion to 17."; exit 1; } >&2; } \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin *.deb
@@ -32,7 +33,7 @@ RUN apt-get -o Acquire::Languages=none update \
  && apt-get -o DPkg::Options::=--force-unsafe-io install -y --no-install-recommends \
       gcc libc6-dev libkrb5-dev libpq-dev libraft-dev libssl-dev libuv1-dev locales make pkg-config \
  && cd /tmp \
- && apt-get download postgresql-client-$PG_MAJOR postgresql-server-dev-$PG_MAJOR \
+ && apt-get download $(seq -f postgresql-client-%g 17 $PG_MAJOR) $(seq -f postgresql-server-dev-%g 17 $PG_MAJOR) \
  && for package in *.deb; do dpkg-deb --extract "$package" / || exit; done \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb *.deb
 ENV PATH=/usr/lib/postgresql/$PG_MAJOR/bin:$PATH
@@ -42,8 +43,12 @@ RUN localedef -i en_US -f UTF-8 en_US.UTF-8
 FROM compilers AS build
 COPY pgraft /src/pgraft
 # At most eight compilers, because a build beside a server has 2 GB of memory.
-RUN make -C /src/pgraft -j"$(($(nproc) < 8 ? $(nproc) : 8))" with_llvm=no \
- && make -C /src/pgraft with_llvm=no DESTDIR=/out install
+RUN for version in $(seq 17 $PG_MAJOR); do \
+      options="-C /src/pgraft PG_CONFIG=/usr/lib/postgresql/$version/bin/pg_config" \
+      && make --silent $options clean \
+      && make $options -j"$(($(nproc) < 8 ? $(nproc) : 8))" \
+      && make $options DESTDIR=/out install || exit; \
+    done
 # The classic builder leaves this stage behind as an image (scripts/operations/machines/old-images.ts).
 LABEL pgraft.stage="server"
 
@@ -65,29 +70,33 @@ RUN printf 'path-exclude=%s\n' \
  && echo 'create_main_cluster = false' > /etc/postgresql-common/createcluster.conf \
  && apt-get -o Acquire::Languages=none update \
  && DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Options::=--force-unsafe-io install -y --no-install-recommends \
-      ca-certificates libraft0 libuv1t64 pgbackrest postgresql-$PG_MAJOR tini tzdata-legacy \
- && installed=$(dpkg-query --show --showformat='${Version}' postgresql-$PG_MAJOR) \
+      ca-certificates libraft0 libuv1t64 pgbackrest $(seq -f postgresql-%g 17 $PG_MAJOR) tini tzdata-legacy \
+ && package=postgresql-$(echo "${POSTGRES_RELEASE:-$PG_MAJOR}" | cut -d . -f 1) \
+ && installed=$(dpkg-query --show --showformat='${Version}' $package) \
  && { dpkg --compare-versions "$installed" ge "${POSTGRES_RELEASE:-0}" \
-      || { echo "Debian has postgresql-$PG_MAJOR $installed, older than $POSTGRES_RELEASE. Correct the setting postgresRelease (PGRAFT_POSTGRES_RELEASE)."; exit 1; } >&2; } \
+      || { echo "Debian has $package $installed, older than $POSTGRES_RELEASE. Correct the setting postgresRelease (PGRAFT_POSTGRES_RELEASE)."; exit 1; } >&2; } \
  && apt-get clean \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/debconf/*-old /var/log/* \
       /usr/share/perl/5* /usr/lib/*/perl/5* /usr/lib/*/libperl.so* \
-      /usr/share/i18n /usr/share/postgresql/$PG_MAJOR/man \
+      /usr/share/i18n /usr/share/postgresql/*/man \
       /etc/ssl/private/ssl-cert-snakeoil.key /etc/ssl/certs/ssl-cert-snakeoil.pem \
  && rm -rf /var/lib/postgresql /var/run/postgresql /etc/postgresql \
- && install -d -o postgres -g postgres -m 0700 /var/lib/postgresql /etc/postgresql/$PG_MAJOR/main \
+ && install -d -o postgres -g postgres -m 0700 /var/lib/postgresql $(seq -f /etc/postgresql/%g/main 17 $PG_MAJOR) \
  && install -d -o postgres -g postgres -m 0755 /var/log/postgresql /var/run/postgresql \
  && install -d -o postgres -g postgres -m 0750 /var/lib/pgbackrest /var/spool/pgbackrest \
  && rm -rf /etc/pgbackrest.conf /var/log/pgbackrest
 
 # The packages of the cluster setting "packages". Debian's install scripts need Perl, so it is reinstalled first.
+# A package that is named for one version of PostgreSQL must exist for the newest, and is also installed for 17 if it exists.
 ARG PACKAGES=
 RUN if [ -n "$PACKAGES" ]; then \
       apt-get update \
       && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends --reinstall \
            $(dpkg-query --show --showformat='${db:Status-Status} ${Package}\n' perl 'perl-modules-*' 'libperl5*' | sed -n 's/^installed //p') \
-      && { DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $PACKAGES \
-           || { echo "The packages cannot be installed: $PACKAGES. Correct the setting packages (PGRAFT_PACKAGES)."; exit 1; } >&2; } \
+      && named() { printf '%s\n' $PACKAGES | sed -E "/postgresql/s/-(17|$PG_MAJOR)(-|\$)/-$1\2/"; } \
+      && former=$(for package in $(named 17); do ! apt-cache show $package >/dev/null 2>&1 || echo $package; done) \
+      && { DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $(named $PG_MAJOR) $former \
+           || { echo "The packages cannot be installed: $(echo $(named $PG_MAJOR)). Correct the setting packages (PGRAFT_PACKAGES)."; exit 1; } >&2; } \
       && apt-get clean \
       && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/debconf/*-old /var/log/apt /var/log/*.log; \
     fi

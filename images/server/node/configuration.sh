@@ -91,7 +91,7 @@ place_settings() {
   setting default_text_search_config pg_catalog.english
   setting jit off # the image has no LLVM
   setting compute_query_id regress # like the default, but pg_stat_statements does not change EXPLAIN's output
-  ((PG_MAJOR >= 18)) || return 0
+  ((major >= 18)) || return 0
   setting io_method sync # a hung I/O worker could block logins, and R36 does not watch those workers
 }
 
@@ -126,7 +126,7 @@ slot_settings() {
   local slots
   slots="$(replication_slots)"
   setting max_replication_slots "$slots"
-  ((PG_MAJOR >= 18)) || return 0
+  ((major >= 18)) || return 0
   setting max_active_replication_origins "$slots"
 }
 

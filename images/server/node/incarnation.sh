@@ -62,30 +62,24 @@ refusal() {
     reinit_requested || refusal_of_damaged
   elif [[ -z "$version" ]]; then
     printf '%s holds files that are no PostgreSQL data directory; they were not touched: move them away' "$data_dir"
-  elif [[ "$version" != "$PG_MAJOR" ]]; then
+  elif [[ "$version" != "$major" ]]; then
     foreign_version
   elif [[ ! -s "$data_incarnation_file" && ! -s "$system_identifier_file" ]]; then
     printf 'the data in %s was not made by this cluster (no pgraft.incarnation); it was not touched: move it away' "$data_dir"
   fi
 }
 
-# other_version <volume>: prints a refusal if another version of PostgreSQL has its data there, and this one has none.
-# The Raft state beside it would otherwise pass for that of a server that has lost its data.
+# other_version <volume>: prints a refusal if the data there is of a newer PostgreSQL than the image has. The Raft state
+# beside it would otherwise pass for that of a server that has lost its data.
 other_version() {
-  local path version
-  ! has_files "$1/$PG_MAJOR/main" || return 0
-  for path in "$1"/{17,18}/main*; do
-    version="${path#"$1"/}" version="${version%/*}"
-    [[ "$version" != "$PG_MAJOR" && -e "$path" ]] || continue
-    printf 'the volume has data of PostgreSQL %s, which PostgreSQL %s cannot read; it was not touched: set postgresVersion to %s' \
-      "$version" "$PG_MAJOR" "$version"
-    return
-  done
+  ((PG_MAJOR < newer_major)) && compgen -G "$1/$newer_major/main*" >/dev/null || return 0
+  printf 'the volume has data of PostgreSQL %s, which PostgreSQL %s cannot read; it was not touched: set postgresVersion to %s' \
+    "$newer_major" "$PG_MAJOR" "$newer_major"
 }
 
 foreign_version() {
   printf 'the data in %s is of PostgreSQL %s, not %s; it was not touched: move it away, or run it with its own version' \
-    "$data_dir" "$(read_line "$data_dir/PG_VERSION")" "$PG_MAJOR"
+    "$data_dir" "$(read_line "$data_dir/PG_VERSION")" "$major"
 }
 
 # refusal_of_damaged: the refusal for this server's own data.
@@ -144,12 +138,12 @@ begin_new_data() {
   rm -rf "$new_data_dir"
 }
 
-readonly wrong_version="PG_VERSION does not say $PG_MAJOR"
+readonly wrong_version="PG_VERSION does not say $major"
 
 # data_damage: prints the damage that can be detected without starting PostgreSQL, if any.
 data_damage() {
   local control
-  [[ "$(read_line "$data_dir/PG_VERSION")" == "$PG_MAJOR" ]] || {
+  [[ "$(read_line "$data_dir/PG_VERSION")" == "$major" ]] || {
     printf '%s in %s' "$wrong_version" "$data_dir"
     return
   }

@@ -8,7 +8,9 @@ node_root="${PGRAFT_ROOT:-}"
 
 cgroup_dir="$node_root/sys/fs/cgroup"
 volume_dir="$node_root/var/lib/postgresql"
-version_dir="$volume_dir/$PG_MAJOR"
+set_major "$volume_dir"
+PATH="${PATH/\/postgresql\/1[78]\/bin//postgresql/$major/bin}"
+version_dir="$volume_dir/$major"
 data_dir="$version_dir/main"
 new_data_dir="$version_dir/main.new"      # under construction; never started
 copy_dir="$version_dir/main.copy"         # a finished clone that is not in place yet
@@ -18,6 +20,8 @@ old_data_dir="$version_dir/main.old"      # exists only while a clone replaces i
 kept_wal_dir="$version_dir/main.wal"      # left by an interrupted rewind of an earlier image
 raft_dir="$volume_dir/pgraft"
 cluster_dir="$volume_dir/cluster"
+upgrade_dir="$volume_dir/$newer_major/upgrade"   # what an upgrade has prepared; never started
+replaced_dir="$volume_dir/$former_major.replaced" # after an upgrade, until it is deleted
 
 request_file="$cluster_dir/request"
 last_resort_file="$cluster_dir/last_resort"
@@ -55,7 +59,7 @@ marks_file="$raft_dir/marks"
 superseded_file="$raft_dir/superseded"
 renewed_file="$raft_dir/renewed"
 
-configuration_dir="$node_root/etc/postgresql/$PG_MAJOR/main"
+configuration_dir="$node_root/etc/postgresql/$major/main"
 tls_conf_file="$configuration_dir/tls.conf"
 certificate_file="$configuration_dir/server.pem"
 client_authority_file="$configuration_dir/clients.pem"
@@ -82,6 +86,6 @@ search_file="$socket_dir/pgraft-node.search" # why the last search found no prim
 gauges_file="$node_root/dev/shm/pgraft-node.gauges" # in memory, because it has to tell of a full disk (gauges.sh)
 rewind_output_file="$node_root/dev/shm/pgraft-node.rewind" # in memory too: a lost line could hide that it has written
 clone_room_file="$node_root/dev/shm/pgraft-node.room" # what a clone would need (clone-room.sh)
-extension_dir="$node_root/usr/share/postgresql/$PG_MAJOR/extension"
-log_file="$node_root/var/log/postgresql/postgresql-$PG_MAJOR-main.log"
-owned_settings_file="$node_root/usr/share/postgresql/$PG_MAJOR/pgraft_owned_settings"
+extension_dir="$node_root/usr/share/postgresql/$major/extension"
+log_file="$node_root/var/log/postgresql/postgresql-$major-main.log"
+owned_settings_file="$node_root/usr/share/postgresql/$major/pgraft_owned_settings"

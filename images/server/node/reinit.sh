@@ -8,7 +8,7 @@
 reinit_data() {
   note "takes the primary's data, once there is one: $loss_reason"
   show_search
-  while ((!stopping)) && [[ "$loss" == clone && ! -s "$last_resort_file" ]]; do
+  while ((!stopping)) && [[ "$loss" == clone && ! -s "$last_resort_file" ]] && ! has_version_changed; do
     run_step reinit_step
     if ((!stopping && child_status == status_foreign)); then
       wait_refused "$(step_failure)"
@@ -31,6 +31,8 @@ reinit_step() {
   if ! is_copy_finished; then
     await_any_primary || return 0
     expect_own_cluster
+    take_version_of_primary
+    ! has_version_changed || return 0
     if ! has_begun_reinit || ! has_finished_copy; then
       copy_for_reinit
       await_any_primary || return 0 # confirm it again just before the exchange (R7)
@@ -40,6 +42,19 @@ reinit_step() {
     take_copy
   fi
   finish_reinit
+}
+
+# take_version_of_primary: a volume without data does not tell which of the image's versions its cluster runs.
+take_version_of_primary() {
+  local version
+  ((PG_MAJOR > former_major)) && ! has_data || return 0
+  version="$(query_member "$primary_host" "$primary_port" 'SHOW server_version_num')" ||
+    fail "$primary_host:$primary_port does not tell its version; it is asked again"
+  if ((version / 10000 == former_major)); then
+    make_private_directory "$volume_dir/$former_major"
+  else
+    remove_directory "$volume_dir/$former_major"
+  fi
 }
 
 # copy_for_reinit: a copy from before the reinit may have the very damage that it is to repair.

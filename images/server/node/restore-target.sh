@@ -10,8 +10,8 @@ recover_target() {
   mapfile -t backups < <(list_backups "$info")
   known_wal="$(printf '%s\n' "${backups[@]}" | cut -d ' ' -f 3)"
   if [[ "$info" =~ '"id":"'([0-9-]+)'","max":'\"?([0-9A-F]*) ]]; then
-    [[ "${BASH_REMATCH[1]%-*}" == "$PG_MAJOR" ]] ||
-      fail "the archive is of PostgreSQL ${BASH_REMATCH[1]%-*}, which $PG_MAJOR cannot read; restore it with that as postgresVersion"
+    [[ "${BASH_REMATCH[1]%-*}" == "$major" ]] ||
+      fail "the archive is of PostgreSQL ${BASH_REMATCH[1]%-*}, which $major cannot read; restore it with that as postgresVersion"
     archive_path="archive/pgraft/${BASH_REMATCH[1]}"
     known_wal+=$'\n'"${BASH_REMATCH[2]}"
   fi

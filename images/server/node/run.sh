@@ -6,6 +6,7 @@ command_run() {
   make_private_directory "$volume_dir"
   mkdir -p "$socket_dir" "$(dirname "$log_file")"
   require_environment
+  ((PG_MAJOR == former_major)) || exec {container_output}>&1 {container_errors}>&2
   exec > >(log_pump) 2>&1
   pump_pid=$!
   trap request_stop TERM INT
@@ -14,6 +15,8 @@ command_run() {
   set_phase starting
   note "node $PGRAFT_NAME ($PGRAFT_NODE_ID) starts"
   lock_volume
+  ! has_version_changed || restart_entry_point
+  take_upgraded_data
   make_private_directory "$configuration_dir"
   rm -f "$links_file.used" # names a process of this container's last run
   write_tls_configuration  # a clone and pgraft-voter come before the first start of PostgreSQL
@@ -23,9 +26,19 @@ command_run() {
   upkeep_pid=$!
   while ((!stopping)); do
     run_iteration
+    ! has_version_changed || restart_entry_point
   done
   archive_last_wal
   note "node $PGRAFT_NAME has stopped"
+}
+
+# restart_entry_point: with the paths and programs of the version that the volume has now.
+restart_entry_point() {
+  note "the volume is that of another version of PostgreSQL now: the entry point starts again"
+  trap - EXIT TERM INT
+  drain_log
+  ((!stopping)) || exit 0
+  exec "$node_library/pgraft-node" run 1>&"$container_output" 2>&"$container_errors" {container_output}>&- {container_errors}>&- {volume_lock}<&-
 }
 
 # drain_log: the EXIT trap. Flushes the last log lines before the container ends.
@@ -54,6 +67,10 @@ volume_checked='' # if set, the next iteration skips its checks: they just ran, 
 
 run_iteration() {
   local reason=''
+  if is_upgrade_marked; then
+    await_upgrade
+    return
+  fi
   if [[ -z "$volume_checked" ]] || reinit_requested; then
     await_writable || return 0
     await_address || return 0
@@ -162,6 +179,7 @@ run_postgresql() {
     return
   fi
   list_last_wal
+  ! is_upgrade_marked || return 0
   clock
   lived=$((now - started))
   if rejoin_pending; then

@@ -1,0 +1,79 @@
+# shellcheck shell=bash
+#
+# Makes the data of the newer version beside the old one. The primary runs pg_upgrade --link. A standby takes the new
+# catalog and links its own files of the same relations, as the rsync of PostgreSQL's manual does.
+
+readonly newer_bin="/usr/lib/postgresql/$newer_major/bin"
+readonly linked_list=pgraft.linked # in the catalog: the main fork of each linked relation
+
+make_empty_cluster() {
+  "$newer_bin/initdb" --pgdata "$upgraded_dir" --no-sync --no-instructions --data-checksums --encoding UTF8 \
+    --wal-segsize $(($(control_value 'Bytes per WAL segment') / 1048576)) --locale-provider builtin --locale C.UTF-8 \
+    --username postgres --auth-local peer --auth-host scram-sha-256 >/dev/null
+}
+
+# upgrade_convert: the new pg_control gets the limits of these settings, which the standbys must reach (R20).
+upgrade_convert() {
+  local output
+  write_bare_conf old "$data_dir" < <(conversion_settings)
+  write_bare_conf new "$upgraded_dir" < <(
+    conversion_settings
+    setting archive_mode off
+    setting wal_keep_size 0
+    major="$newer_major" slot_settings
+    setting io_method sync
+  )
+  cd "$upgrade_work_dir"
+  output="$(
+    PGOPTIONS="$superuser_options" "$newer_bin/pg_upgrade" --link --no-sync --jobs "$(clamp "$(nproc)" 1 4)" --username postgres \
+      --old-bindir "/usr/lib/postgresql/$former_major/bin" --old-datadir "$data_dir" --old-options "-c config_file=$PWD/old.conf" \
+      --new-datadir "$upgraded_dir" --new-options "-c config_file=$PWD/new.conf" --socketdir "$PWD" 2>&1
+  )" || fail "pg_upgrade failed: $(conversion_problem "$output")"
+}
+
+# conversion_settings: each start allocates the buffers, and each new database scans them.
+conversion_settings() {
+  setting max_worker_processes 0
+  setting ssl off
+  setting shared_buffers 32MB
+  setting huge_pages off
+}
+
+# conversion_problem <output of pg_upgrade>: that names files, which the undo removes.
+conversion_problem() {
+  local files="$upgraded_dir/pg_upgrade_output.d"
+  {
+    grep -v -e ' ok$' -e '^$' <<<"$1" | sed -n '/fatal$\|failure/I,$p' | grep -v -e "$files" -e 'in the file:$' -e 'cause of the failure' -e '^Failure, exiting'
+    grep -hs -m 1 -A 1 -E '(error|FATAL): ' "$files"/*/log/pg_upgrade_{dump*,utility}.log
+    head -qn 5 "$files"/*/*.txt 2>/dev/null
+  } | tr -s '\n ' ' ' | cut -c -1500 || true
+}
+
+# upgrade_catalog: prints all but the linked files, as base64. The logical slots are the primary's alone.
+upgrade_catalog() {
+  cd "$upgraded_dir"
+  find base -type f -links +1 -regex '.*/[0-9]+' >"$linked_list"
+  find . -path './pg_replslot/*' -prune -o \( -type d -o -links 1 \) -print0 |
+    tar --create --null --no-recursion --files-from - | gzip --fast | base64 --wrap 0
+  rm "$linked_list"
+}
+
+# upgrade_sync: on the primary, before its commit.
+upgrade_sync() {
+  sync --file-system "$upgraded_dir"
+}
+
+# upgrade_link <bytes>: the session has stored the catalog.
+upgrade_link() {
+  link_relations "$upgraded_dir"
+  durable_write "$upgrade_ready_file" $'ready\n'
+}
+
+# link_relations <new data directory>
+link_relations() {
+  mkdir "$1"
+  base64 --decode "$upgrade_work_dir/catalog" | tar --extract --gzip --touch --directory "$1"
+  perl "$node_library/link-relations.pl" "$data_dir" "$1" <"$1/$linked_list"
+  rm "$1/$linked_list"
+  sync --file-system "$1"
+}

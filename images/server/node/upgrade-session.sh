@@ -1,0 +1,109 @@
+# shellcheck shell=bash
+#
+# A deploy attends an upgrade through one session in each server (scripts/operations/upgrade/session.ts). Each line of
+# standard input is a step, and is answered by `ok <output>` or `failed <cause>`. The line `ping` gets no answer. When the
+# input ends or falls silent, the upgrade is undone, unless this server is ready or has committed.
+
+readonly upgrade_silence=30 # seconds
+
+run_upgrade_session() {
+  local -a words
+  ((major < PG_MAJOR)) || fail "this server runs PostgreSQL $major, the newest of its image"
+  await_upgrade_lock
+  [[ ! -e "$upgrade_ready_file" ]] || fail "an earlier upgrade is not decided; deploy again"
+  ! is_upgrade_committed || fail "this server is upgraded already"
+  undo_upgrade
+  trap '' PIPE # the deploy may be gone
+  trap 'end_upgrade_processes; undo_unless_decided' EXIT
+  mkdir "$upgrade_work_dir"
+  while read -r -t "$upgrade_silence" -a words; do
+    case "${words[0]}" in
+      ping) continue ;;
+      commit)
+        commit_upgrade
+        echo ok
+        return
+        ;;
+      link) timeout 300 head --bytes "${words[1]}" >"$upgrade_work_dir/catalog" ;;
+    esac
+    answer_step "${words[@]}" </dev/null {upgrade_lock}>&- &
+  done
+}
+
+# answer_step <step> [arguments]: in the background, so that the session notices the end of the deploy.
+answer_step() {
+  local output="$upgrade_work_dir/$1" status=0 cause open
+  trap - PIPE
+  exec {open}<"$upgrade_work_dir"
+  flock --shared "$open"
+  "upgrade_$1" "${@:2}" >"$output.out" 2>"$output.err" &
+  wait $! || status=$?
+  if ((status == 0)); then
+    printf 'ok %s\n' "$(<"$output.out")"
+  else
+    cause="$(tail -n 1 "$output.err")"
+    cause="${cause:-it ended with status $status}"
+    printf 'failed %s\n' "${cause#pgraft-node: }"
+  fi
+}
+
+# upgrade_prepare <primary|standby> <Raft key> <formation token> <initial cluster>: while PostgreSQL serves.
+upgrade_prepare() {
+  make_private_directory "${upgrade_dir%/*}" "$upgrade_dir"
+  durable_write "$upgrade_dir/raft.key" "$2"$'\n'
+  durable_write "$upgrade_dir/formation.token" "$3"$'\n'
+  durable_write "$upgrade_dir/initial_cluster" "$4"$'\n'
+  [[ "$1" != primary ]] || make_empty_cluster
+}
+
+# upgrade_mark <ids, the primary's first>
+upgrade_mark() {
+  [[ "$(current_phase)" == running && ! -e "$rejoin_file" ]] || fail "PostgreSQL does not run, or its data is not complete"
+  durable_write "$upgrade_mark_file" "$*"$'\n'
+}
+
+# upgrade_stop: does not wait. The standbys stop first, so that none is promoted, and the primary before its lease ends.
+upgrade_stop() {
+  signal_postmaster INT
+}
+
+# await_stop <state>: until the main loop has left PostgreSQL stopped, with that state in pg_control.
+await_stop() {
+  local state
+  await_true "PostgreSQL to stop" is_stopped_for_upgrade
+  lock_data
+  state="$(control_value 'Database cluster state')"
+  [[ "$state" == "$1" ]] || fail "PostgreSQL has ended as '$state', not as '$1'"
+}
+
+is_stopped_for_upgrade() {
+  [[ "$(<"$phase_file")" == *$'\nupgrading' ]]
+}
+
+# await_true <what> <command...>: for 20 s.
+await_true() {
+  clock
+  local until=$((now + 20000))
+  until "${@:2}"; do
+    clock
+    ((now < until)) || fail "waited 20 s for $1"
+    tick 0.02
+  done
+}
+
+# control_value <label of pg_controldata>
+control_value() {
+  LC_ALL=C pg_controldata "$data_dir" | sed -n "s/^$1: *//p"
+}
+
+# upgrade_archive: on the primary, once every server has all of its WAL. The commit deletes that.
+upgrade_archive() {
+  local file name
+  has_store || return 0
+  for file in "$data_dir/pg_wal/archive_status/"*.ready; do
+    name="${file##*/}" name="${name%.ready}"
+    [[ -e "$file" && "$name" != *.partial ]] || continue
+    clock
+    push_last_wal "$name" $((now + last_wal_ms)) || fail "the backup store does not take the last WAL, $name"
+  done
+}
