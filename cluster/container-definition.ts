@@ -171,6 +171,8 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
     ...(tls !== undefined && { tls }),
     limits: declaredLimits({ ...settings.postgresSettings, ...senderLimit(settings.maxConsumers) }),
     ...(settings.dropDatabases !== undefined && { dropDatabases: [...settings.dropDatabases] }),
+    ...(settings.maxUpgradePause !== undefined && { maxUpgradePause: settings.maxUpgradePause }),
+    ...(settings.upgradeWithoutBackup === true && { upgradeWithoutBackup: true }),
     shrinkBelowMajority: settings.shrinkBelowMajority,
     protectData: settings.protectData,
   };

@@ -12,7 +12,7 @@ export interface Declaration {
   readonly catalog?: Catalog | undefined;
 }
 
-/** Without what is meant for one deploy alone: a restore or empty start, a risky shrink, drops, and machines that are to go. */
+/** Without what is meant for one deploy alone: a restore or empty start, a risky shrink or upgrade, drops, and machines that are to go. */
 export function lastingPart({ cluster, catalog }: Declaration): Declaration {
   const machines = cluster.machines?.filter(isActive);
   return {
@@ -22,6 +22,8 @@ export function lastingPart({ cluster, catalog }: Declaration): Declaration {
       restoreFrom: undefined,
       beginEmpty: undefined,
       dropDatabases: undefined,
+      maxUpgradePause: undefined,
+      upgradeWithoutBackup: undefined,
       shrinkBelowMajority: false,
     },
     catalog: catalog && { ...catalog, drop: [] },

@@ -138,6 +138,9 @@ export const hookClusterSchema = z.strictObject({
   beginEmpty: z.string().optional(),
   /** The databases that this deploy drops. @default - none */
   dropDatabases: z.array(z.string()).optional(),
+  /** The settings of those names, for a deploy that upgrades PostgreSQL. */
+  maxUpgradePause: z.int().optional(),
+  upgradeWithoutBackup: z.boolean().optional(),
   /** This deploy may remove the volumes of a majority. */
   shrinkBelowMajority: z.boolean(),
   /** The volumes are to be protected once this deploy is done. */

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { contentHash } from './content-hash.js';
-import { defaultVersion } from './postgres-version.js';
+import { defaultVersion, oldestVersion } from './postgres-version.js';
 import type { ClusterSettings } from './settings/schema.js';
 
 /** The settings that choose the image. */
@@ -15,9 +15,9 @@ export function latestImage(version: number): string {
   return `postgres-pgraft:${version}`;
 }
 
-/** The version of PostgreSQL in an image of imageTag(), or of a release. */
+/** The newest version of PostgreSQL in an image of imageTag(), or of a release. Its data may be older. */
 export function versionOfImage(image: string): number {
-  return Number(/^postgres-pgraft:(\d+)-/.exec(image)?.[1] ?? defaultVersion);
+  return Number(/^postgres-pgraft:(\d+)-/.exec(image)?.[1] ?? oldestVersion);
 }
 
 /** The base image that offers PostgreSQL 18 to tests without the PostgreSQL project's repository. They build it. */
@@ -25,7 +25,7 @@ export const forkyImage = 'postgres-pgraft-forky:18';
 
 /** Never a fallback: that build may lack security fixes. */
 export function usesForky(version: number): boolean {
-  return version !== defaultVersion && process.env['PGRAFT_TEST_PACKAGES'] === 'forky';
+  return version !== oldestVersion && process.env['PGRAFT_TEST_PACKAGES'] === 'forky';
 }
 
 /** The build context of the node image. */
@@ -39,7 +39,7 @@ export function buildArgumentsOf(settings: ImageSettings): Record<string, string
   return {
     ...(packages.length > 0 && { PACKAGES: packages.join(' ') }),
     ...(postgresRelease !== undefined && { POSTGRES_RELEASE: postgresRelease }),
-    ...(postgresVersion !== defaultVersion && { PG_MAJOR: String(postgresVersion) }),
+    ...(postgresVersion !== oldestVersion && { PG_MAJOR: String(postgresVersion) }),
     ...(usesForky(postgresVersion) && { BASE: forkyImage }),
   };
 }

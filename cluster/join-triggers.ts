@@ -1,6 +1,8 @@
 /** The triggers of the hook Join that no container shows, so that a rebuilt state needs the applied declaration. Pure. */
 import type { HookCluster } from './hook-input.js';
 import { isActive } from './hosts.js';
+import { versionOfImage } from './image-tag.js';
+import { oldestVersion } from './postgres-version.js';
 import { postgresConfLines, restartSettingsIn } from './settings/postgres.js';
 import { tlsTrigger } from './tls.js';
 
@@ -16,6 +18,7 @@ export function settingTriggers({
   const names = machines.filter(isActive).flatMap(({ name }) => name ?? []);
   // the URLs in the credentials follow these, and the review tells which hosts they lose
   const clusterName = tls?.lacks === undefined && bindAddress !== 'machine' ? [] : (tls?.clusterName ?? []);
+  const version = versionOfImage(server.image);
   return {
     // Join sends reloadable settings to the running servers
     settings: reloadable,
@@ -25,5 +28,7 @@ export function settingTriggers({
     tls: tls && tlsTrigger(tls),
     names: names.concat(clusterName).join() || undefined,
     lacks: tls?.lacks?.join(),
+    // Join upgrades the data
+    postgres: version === oldestVersion ? undefined : String(version),
   };
 }

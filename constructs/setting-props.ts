@@ -76,10 +76,21 @@ export interface PgraftSettings {
    */
   readonly packages?: readonly string[] | undefined;
   /**
-   * Major version of PostgreSQL, 17 or 18. Cannot be changed in a cluster that has data.
+   * Major version of PostgreSQL, 17 or 18. Raising it upgrades the data in place, with a pause, and cannot be taken
+   * back.
    * @default 17
    */
   readonly postgresVersion?: number | undefined;
+  /**
+   * Seconds. A major upgrade is refused if its rehearsal lets a longer pause be expected.
+   * @default - 60
+   */
+  readonly maxUpgradePause?: number | undefined;
+  /**
+   * Allow a major upgrade of a cluster without `backup`.
+   * @default - false
+   */
+  readonly upgradeWithoutBackup?: boolean | undefined;
   /**
    * Minimum PostgreSQL release in the image, such as `17.12-0+deb13u1`. The command `update-postgres` asks for the
    * newest.

@@ -1,4 +1,5 @@
 /** Validates settings. All mistakes are reported together, each with the value, its source, the cause and the fix. Pure. */
+import { oldestVersion } from '../postgres-version.js';
 import type { z } from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { withoutAgeKeys } from '../../base/env-syntax.mjs';
@@ -102,9 +103,10 @@ function memoryMistakes({ memory, sharedMemory }: ClusterSettings, given: Readon
   return [mistake('sharedMemory', chosen.written, chosen.source, cause)];
 }
 
+/** An image also has the older version, so a release of that one stays valid through an upgrade. */
 function releaseMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
   const { postgresVersion: version, postgresRelease: release } = settings;
-  if (release === undefined || release.startsWith(`${version}.`)) return [];
+  if (release === undefined || [oldestVersion, version].some((one) => release.startsWith(`${one}.`))) return [];
   const cause = `no release of PostgreSQL ${version}, the postgresVersion; set that to the cluster's version, or write a version of the package postgresql-${version}`;
   return [mistake('postgresRelease', release, given.get('postgresRelease')?.source, cause)];
 }

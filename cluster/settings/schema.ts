@@ -7,7 +7,7 @@ import { defaultPorts, portsInside } from '../endpoints.js';
 import { exporterSettings } from '../exporter.js';
 import { versionOfImage } from '../image-tag.js';
 import { poolerSettings } from '../pooler.js';
-import { defaultVersion, newestVersion } from '../postgres-version.js';
+import { defaultMaxUpgradePause, defaultVersion, newestVersion, oldestVersion } from '../postgres-version.js';
 import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
 import { allowFromSetting } from './allow-from.js';
 import { backupSettings } from './backup.js';
@@ -171,14 +171,31 @@ const entries = {
   },
   postgresVersion: {
     variable: 'PGRAFT_POSTGRES_VERSION',
-    schema: wholeNumber(defaultVersion, newestVersion, 'a major version of PostgreSQL').default(defaultVersion),
+    schema: wholeNumber(oldestVersion, newestVersion, 'a major version of PostgreSQL').default(defaultVersion),
     form: asNumber,
-    description: 'Major version of PostgreSQL, 17 or 18. Cannot be changed in a cluster that has data',
+    description:
+      'Major version of PostgreSQL, 17 or 18. Raising it upgrades the data in place, with a pause, and cannot be taken back',
     see: '../guide/postgres-versions.md',
     review: {
       attribute: 'image',
       shown: (image) => (typeof image === 'string' ? String(versionOfImage(image)) : undefined),
     },
+  },
+  maxUpgradePause: {
+    variable: 'PGRAFT_MAX_UPGRADE_PAUSE',
+    schema: wholeNumber(1, 86_400, 'a time in seconds').optional(),
+    form: asNumber,
+    description: 'Seconds. A major upgrade is refused if its rehearsal lets a longer pause be expected',
+    propDefault: String(defaultMaxUpgradePause),
+    see: '../guide/postgres-versions.md',
+  },
+  upgradeWithoutBackup: {
+    variable: 'PGRAFT_UPGRADE_WITHOUT_BACKUP',
+    schema: flag.optional(),
+    form: asFlag,
+    description: 'Allow a major upgrade of a cluster without `backup`',
+    propDefault: 'false',
+    see: '../guide/postgres-versions.md',
   },
   postgresRelease: {
     variable: 'PGRAFT_POSTGRES_RELEASE',

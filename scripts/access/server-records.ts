@@ -109,7 +109,9 @@ function valueOf<T>({ name, schema }: RecordKind<T>, newest: ReadonlyMap<string,
   // zod's message is not shown: it can quote a secret
   const parsed = schema.safeParse(newest.get(name)?.value);
   if (parsed.success) return parsed.data;
-  throw new UserError(`${pathOf(name)} of the servers is not of this version; use the version that the status names`);
+  throw new UserError(
+    `${recordFile(name)} of the servers is not of this version; use the version that the status names`,
+  );
 }
 
 async function write<T>(found: Survey, { name, schema }: RecordKind<T>, given: T, docker: Docker): Promise<void> {
@@ -206,7 +208,7 @@ async function distribute(found: Survey, copies: readonly Copy[], docker: Docker
   const send = async (server: Holdings, one: Copy) => {
     const input = JSON.stringify(one);
     if (copiesOf(server).some((own) => JSON.stringify(own) === input)) return [];
-    const args = ['-c', writing, 'sh', pathOf(one.name), String(Buffer.byteLength(input))];
+    const args = ['-c', writing, 'sh', recordFile(one.name), String(Buffer.byteLength(input))];
     const { ok, problem } = await attempt(inVolume(server, args, 'rw', docker, input));
     return ok ? [] : problemOf({ ...server, problem });
   };
@@ -249,6 +251,6 @@ function problemOf(server: Holdings): string[] {
   return 'problem' in server ? [`volume ${server.volume}: ${server.problem}`] : [];
 }
 
-function pathOf(name: string): string {
+export function recordFile(name: string): string {
   return `${directory}/${name}.json`;
 }

@@ -250,6 +250,7 @@ export type Detail =
   | 'preloadProblems'
   | 'accessProblems'
   | 'verification'
+  | 'upgrade'
   | 'missing'
   | 'extensions'
   | 'differences'

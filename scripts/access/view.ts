@@ -18,6 +18,7 @@ import type {
 import type { MachineView } from './docker.js';
 import type { OutdatedExtension } from './outdated-extensions.js';
 import type { NodeAnswer } from './node-state.js';
+import type { UpgradeRecord } from './upgrade-record.js';
 import type { Verification } from './verification.js';
 import { cut } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
@@ -72,6 +73,8 @@ export interface ClusterView {
   readonly failovers?: readonly Failover[] | undefined;
   /** The last result of npm run verify; null if there is none, undefined if it was not read. */
   readonly verification?: Verification | null | undefined;
+  /** Undefined if the cluster was never upgraded, or that was not read. */
+  readonly upgrade?: UpgradeRecord | undefined;
   /** The details that a server was asked for in vain; undefined if none were read. */
   readonly unchecked?: readonly Unchecked[];
 }

@@ -18,6 +18,8 @@ export interface QueryOptions {
   readonly hasVerifier?: boolean;
   /** The one that the session begins with. The text must then look up no name by it. @default pg_catalog,pg_temp */
   readonly searchPath?: string;
+  /** For a statement that waits for other transactions, and holds up none meanwhile. @default false */
+  readonly waitsForLocks?: boolean;
 }
 
 /** Several statements in one text are one transaction. */
@@ -49,7 +51,8 @@ export function queryAt(endpoint: Endpoint, open: (options: SessionOptions) => S
   return async <Row>(text: string, options: QueryOptions = {}) => {
     const { database = 'postgres', values = [], deadline = 30_000, hasVerifier = false } = options;
     const { searchPath = settings.search_path } = options;
-    const sql = open({ database, settings: { ...settings, search_path: searchPath, ...(hasVerifier && unrecorded) } });
+    const own = { ...(hasVerifier && unrecorded), ...(options.waitsForLocks === true && { lock_timeout: '0' }) };
+    const sql = open({ database, settings: { ...settings, search_path: searchPath, ...own } });
     try {
       return (await sql.query(endpoint, text, { values, deadline })) as Row[];
     } finally {

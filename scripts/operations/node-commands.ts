@@ -75,7 +75,7 @@ export async function sendSecrets(container: string, { docker, secrets, nodes, f
 }
 
 /** A server's position in the list is its id, so the place of an absent id is empty. */
-function initialClusterOf(nodes: SecretsToSend['nodes']): string {
+export function initialClusterOf(nodes: SecretsToSend['nodes']): string {
   const places = Array.from({ length: Math.max(0, ...nodes.map(({ id }) => id)) }, (_, index) =>
     nodes.find(({ id }) => id === index + 1),
   );

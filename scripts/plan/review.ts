@@ -15,6 +15,7 @@ import { procedureOf, type Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import { removalOf } from './removal.js';
 import { factsOf, type Facts, type Finding, type Outcome, type ReviewInput } from './situation.js';
+import { upgradeOf, withUpgrade } from './upgrade.js';
 
 export type Level = 'none' | 'safe' | 'careful' | 'dangerous';
 
@@ -107,7 +108,7 @@ export interface Judgement extends Pick<Review, 'level' | 'outcome' | 'verdict' 
 
 function changeOf(input: ReviewInput, facts: Facts): Judgement {
   const { changes } = input;
-  const procedure = procedureOf(changes, facts);
+  const procedure = withUpgrade(procedureOf(changes, facts), upgradeOf(input));
   const blockers = blockersOf(input, facts);
   // a plan that Terraform has refused is incomplete
   const warnings = changes.any && changes.loss === undefined ? warningsOf(input, facts, procedure) : [];

@@ -7,6 +7,7 @@ import type { CatalogReview } from './catalog.js';
 import type { ClusterChanges, NodeChange } from './changes.js';
 import type { PlannedCluster } from './clusters.js';
 import type { MarkerVerdict } from './marker.js';
+import type { PlannedUpgrade } from './upgrade.js';
 import { releaseSetting } from './causes.js';
 
 /** `absent`: Docker answers, and nothing there belongs to the cluster. */
@@ -63,6 +64,8 @@ export interface ReviewInput {
   readonly destroys?: boolean;
   /** @default - none is requested, or that was not checked */
   readonly restore?: PlannedRestore;
+  /** Null if the deploy upgrades no data. @default - the servers were not asked */
+  readonly upgrade?: PlannedUpgrade | null | undefined;
   /** @default - the servers were not compared with a marker */
   readonly marked?: MarkerVerdict;
   /** @default - no role and no database is declared, or was */

@@ -1,10 +1,12 @@
 /** The review's one-sentence summaries: the verdict, and what happens to the volumes. Pure. */
+import { newestVersion } from '../../cluster/postgres-version.js';
 import { toleratedFailures } from '../../cluster/quorum.js';
 import { byAction, changesVersion, logicalChange, type ClusterChanges, type DataAction } from './changes.js';
 import type { Procedure } from './procedure.js';
 import type { Level } from './review.js';
 import type { Facts, ReviewInput } from './situation.js';
 import { containers, count, list } from './format.js';
+import { upgradeOf } from './upgrade.js';
 
 interface HeadlineInput {
   readonly input: ReviewInput;
@@ -45,7 +47,8 @@ function first(
   return `creates cluster ${prefix} with ${count(declared.length, 'server')}${rest}.`;
 }
 
-function changeClause({ changes, catalog }: ReviewInput, { voters }: Facts, { replaced: emptied }: DataReview): string {
+function changeClause(input: ReviewInput, { voters }: Facts, { replaced: emptied }: DataReview): string {
+  const { changes, catalog } = input;
   const { nodes, deployed, declared, backups, protection, image, unfinished } = changes;
   const turnsBackups = backups !== undefined && (backups.before === undefined || backups.after === undefined);
   // that setting comes and goes with the backups
@@ -70,6 +73,7 @@ function changeClause({ changes, catalog }: ReviewInput, { voters }: Facts, { re
     const who = all && replaced.length > 1 ? `all ${replaced.length} servers` : containers(replaced);
     parts.push(`replaces ${who}${replaced.length > 1 ? ', one at a time' : ''}`);
   }
+  if (upgradeOf(input) !== undefined) parts.push(`upgrades the data to PostgreSQL ${newestVersion}`);
   if (restarted.length > 0)
     parts.push(`restarts ${containers(restarted)}${restarted.length > 1 ? ', one at a time' : ''}`);
   if (updated.length > 0) parts.push(`changes ${containers(updated)} in place`);
@@ -114,6 +118,7 @@ function dataClause(
 function writesClause({ interrupts, leadershipMoves, longestWait }: Procedure, { up, primary, voters }: Facts): string {
   const time = voters.length === 2 ? 'for a second or so' : 'for some tenths of a second';
   if (up !== undefined && primary === undefined) return 'writes do not go through now';
+  if (interrupts && longestWait !== null) return `reads and writes stop for about ${longestWait / 1000} s`;
   if (interrupts) return 'writes stop for some seconds meanwhile';
   if (leadershipMoves === 'yes') return `writes wait once, ${time}, while leadership moves`;
   if (leadershipMoves === 'perhaps') return `writes wait ${time} if leadership moves`;

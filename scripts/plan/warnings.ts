@@ -1,6 +1,5 @@
 /** Finds risks to report before a plan is applied. Destructive changes are in blockers.ts. Pure. */
 import { commandName, projectNoun } from '../../base/commands.mjs';
-import { versionChangeText } from '../../cluster/postgres-version.js';
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
 import { limitChanges } from '../../cluster/settings/postgres.js';
 import { networkProblems } from '../status/network.js';
@@ -25,6 +24,7 @@ import {
   type ReviewInput,
 } from './situation.js';
 import { containers, count, list } from './format.js';
+import { upgradeWarnings } from './upgrade.js';
 import { weakenings } from './weakening.js';
 
 export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedure): Finding[] {
@@ -52,7 +52,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       ...changes.tls.warnings,
       ...(input.catalog?.warnings ?? []),
     ].map((text) => finding(text)),
-    ...versionWarnings(changes.nodes, refusals),
+    ...upgradeWarnings(input),
     ...settingWarnings(changes.nodes, refusals),
     ...(changes.network === 'lost'
       ? [finding("The cluster's network is gone and is recreated; servers that run are not on it.")]
@@ -341,15 +341,6 @@ function addressWarnings({ changes: { addresses, nodes } }: ReviewInput): string
 
 function isAny(address: string | undefined): boolean {
   return address === '0.0.0.0' || address === '::';
-}
-
-/** The rules find this too, but only with Docker. */
-function versionWarnings(nodes: readonly NodeChange[], refusals: readonly string[]): Finding[] {
-  const change = nodes
-    .flatMap((node) => node.causes)
-    .find(({ setting, from }) => setting === 'postgresVersion' && from !== undefined);
-  if (change === undefined || refusals.length > 0) return [];
-  return [refused(`The deploy refuses: ${versionChangeText(Number(change.from), Number(change.to))}.`)];
 }
 
 function settingWarnings(nodes: readonly NodeChange[], refusals: readonly string[]): Finding[] {

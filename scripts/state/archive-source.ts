@@ -6,24 +6,37 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { versionOfImage } from '../../cluster/image-tag.js';
-import { defaultVersion } from '../../cluster/postgres-version.js';
+import { oldestVersion } from '../../cluster/postgres-version.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { parseSettings } from '../../cluster/settings/sources.js';
 import { currentArchive, keepArchive, type Archive } from './archives.js';
 import { clusterDirectory, writePrivateFile } from '../lib/paths.js';
 
-/** Records the deployed settings with the archive in use, if there is one. */
-export function recordSource({ prefix, server, backup }: Pick<HookCluster, 'prefix' | 'server' | 'backup'>): void {
+/** The version of PostgreSQL that has written an archive. */
+export function versionOfArchive({ source }: Archive): number {
+  return source?.postgresVersion ?? oldestVersion;
+}
+
+/**
+ * Records the deployed settings with the archive in use, if there is one. During an upgrade it keeps those of its own version.
+ *
+ * @param running the version of the servers' data
+ */
+export function recordSource(
+  { prefix, server, backup }: Pick<HookCluster, 'prefix' | 'server' | 'backup'>,
+  running = versionOfImage(server.image),
+): void {
   const archive = currentArchive(prefix);
-  if (archive === undefined || backup === undefined) return;
   const postgresVersion = versionOfImage(server.image);
+  if (archive === undefined || backup === undefined || running !== postgresVersion) return;
+  if (archive.source !== undefined && versionOfArchive(archive) !== running) return;
   const source = {
     packages: server.buildArguments['PACKAGES']?.split(' ') ?? [],
     preloadLibraries: server.environment.flatMap(
       (text) => /^PGRAFT_PRELOAD_LIBRARIES=(.+)$/.exec(text)?.[1]?.split(',') ?? [],
     ),
     postgresRelease: server.buildArguments['POSTGRES_RELEASE'],
-    ...(postgresVersion !== defaultVersion && { postgresVersion }),
+    ...(postgresVersion !== oldestVersion && { postgresVersion }),
     backup,
   };
   keepArchive(prefix, { ...archive, source });
@@ -44,12 +57,7 @@ export function inheritedSettings(
   const missing = Object.entries(source ?? {}).filter(
     ([key, value]) => !isDefault(key, value) && isDefault(key, declared[key as keyof ClusterSettings]),
   );
-  const {
-    postgresVersion = defaultVersion,
-    postgresRelease,
-    packages = [],
-    preloadLibraries = [],
-  } = source ?? declared;
+  const { postgresVersion = oldestVersion, postgresRelease, packages = [], preloadLibraries = [] } = source ?? declared;
   // settings.json can override a declared release, but not remove it
   const anyRelease = declared.postgresRelease && `${postgresVersion}.0`;
   const ofVersion = { postgresVersion, postgresRelease: postgresRelease ?? anyRelease, packages, preloadLibraries };

@@ -1,4 +1,5 @@
 /** Reads which files and locales of the image the data depends on, and whether an image has them. */
+import { versionInSql } from '../../cluster/postgres-version.js';
 import { askFunction, withSession, type Answer } from '../access/ask-server.js';
 import type { Docker } from '../access/docker.js';
 import { volumeDirectory } from '../access/server-facts.js';
@@ -29,18 +30,17 @@ export function isLocale({ kind }: Dependency): boolean {
   return kind === 'database' || kind === 'collation';
 }
 
-const version = "current_setting('server_version_num')::int / 10000";
-const libraries = `format('/usr/lib/postgresql/%s/lib', ${version})`;
+const libraries = `format('/usr/lib/postgresql/%s/lib', ${versionInSql})`;
 
 /** Turns rows of (kind, name, user, extension) into lines. Files in the volume, and locales of every image, are left out. */
 const asLines = (rows: string) => String.raw`
   select distinct concat_ws(E'\t', kind, translate(target, E'\t\n', '  '), translate(used_by, E'\t\n', '  '), extension)
     from (${rows}) used (kind, name, used_by, extension), lateral (select case
       when kind in ('database', 'collation') then case when name !~* '^(C|POSIX|(C|en_US)\.utf-?8)$' then name end
-      when kind = 'control' then format('/usr/share/postgresql/%s/extension/%s.control', ${version}, name)
+      when kind = 'control' then format('/usr/share/postgresql/%s/extension/%s.control', ${versionInSql}, name)
       when name like '${volumeDirectory}/%' then null
       -- 18 looks for an extension's library along the path, even if it names $libdir
-      when kind = 'extension' and name ~ '^\$libdir/[^/]+$' and ${version} >= 18 and current_setting('dynamic_library_path') <> '$libdir' then null
+      when kind = 'extension' and name ~ '^\$libdir/[^/]+$' and ${versionInSql} >= 18 and current_setting('dynamic_library_path') <> '$libdir' then null
       when name ~ '^(/|\$libdir/)' then regexp_replace(name, '^\$libdir', ${libraries})
       when name ~ '^[^/]+$' and current_setting('dynamic_library_path') = '$libdir' then ${libraries} || '/' || name
     end) resolved (target)

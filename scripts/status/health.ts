@@ -16,6 +16,7 @@ import { sizeText } from './format.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
+import { upgradeProblems } from './upgrade.js';
 import { verificationProblems } from './verification-lines.js';
 import {
   findNode,
@@ -40,6 +41,7 @@ export function problemsOf(view: ClusterView): string[] {
     ...networkProblems(view),
     ...missingProblems(view),
     ...verificationProblems(view),
+    ...upgradeProblems(view),
     ...slotProblems(view),
     ...archivingProblems(view),
     ...backupProblems(view),

@@ -21,6 +21,7 @@ import { readSettingDifferences } from './setting-differences.js';
 import { poolerProblems, readExporters, readPoolers } from './sidecars.js';
 import { readSlots } from './slots.js';
 import { openDetailReader, type DetailReader } from './unchecked.js';
+import { readUpgrade } from './upgrade.js';
 import type { Sql } from '../access/sql.js';
 import { answeringServers, primaryOf, whyBusy, type ClusterView } from '../access/view.js';
 import { readVersionView } from './version.js';
@@ -119,6 +120,7 @@ async function readDetails(
       )),
     logicalSlots: await read('logicalSlots', async (...asking) => readSlots(sql, view, ...asking)),
     verification: await read('verification', async (...asking) => readVerification({ sql }, view, ...asking)),
+    upgrade: await read('upgrade', async (...asking) => readUpgrade(sql, view, ...asking)),
     preloadProblems: await read('preloadProblems', async (...asking) =>
       readPreloadProblems({ docker, sql }, view, ...asking),
     ),

@@ -13,6 +13,7 @@ const details = {
   preloadProblems: { subject: 'whether clients can log in', judged: true },
   accessProblems: { subject: 'the access rules', judged: true },
   verification: { subject: 'the last verification of the data', judged: true },
+  upgrade: { subject: 'what is left of an upgrade', judged: true },
   missing: { subject: 'whether the image has what the data needs', judged: true, isProgram: true },
   extensions: { subject: 'the extensions', judged: false, isProgram: true },
   differences: { subject: 'differences of settings', judged: false },

@@ -1,4 +1,5 @@
 /** Lists a server's relation files, and cuts them into pieces that one statement can read. */
+import { versionInSql } from '../../cluster/postgres-version.js';
 import * as z from 'zod';
 import type { Sql } from '../access/sql.js';
 import { blockBytes, rangesOf } from './blocks.js';
@@ -28,7 +29,7 @@ export interface SizedPiece extends Piece {
 const filesSql = `
   with parents (path) as (
     select 'base' union all
-    select format('pg_tblspc/%s/PG_%s_%s', space, current_setting('server_version_num')::int / 10000, catalog_version_no)
+    select format('pg_tblspc/%s/PG_%s_%s', space, ${versionInSql}, catalog_version_no)
       from pg_ls_dir('pg_tblspc') as space, pg_control_system()
   ), directories (path) as (
     select 'global' union all

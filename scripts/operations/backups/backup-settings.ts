@@ -4,7 +4,8 @@ import { commandName } from '../../../base/commands.mjs';
 import { defaultBackupSettings, type BackupSettings } from '../../../cluster/settings/backup.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
-import { recordSource } from '../../state/archive-source.js';
+import { runningVersion } from '../../access/data-versions.js';
+import { recordSource, versionOfArchive } from '../../state/archive-source.js';
 import {
   archiveFor,
   archivesPath,
@@ -57,10 +58,14 @@ export async function sendBackupSettings(
     });
     return;
   }
+  const version = await runningVersion(prefix, cluster.server.image, docker);
   const { archive, isNew } = await changeArchives(servers, async (silent) => {
-    await tryNewS3Keys(knownArchive(prefix, silent), archiveFor(prefix, backup).archive, containers, docker);
+    const inUse = knownArchive(prefix, silent);
+    await tryNewS3Keys(inUse, archiveFor(prefix, backup).archive, containers, docker);
+    // upgraded data is another system, whose WAL does not continue the old one's
+    if (inUse !== undefined && versionOfArchive(inUse) < version) closeArchives(prefix);
     const opened = openArchive(prefix, backup);
-    recordSource(cluster);
+    recordSource(cluster, version);
     return opened;
   });
   await sealArchives(servers, { report });

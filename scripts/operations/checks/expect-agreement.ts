@@ -83,7 +83,7 @@ export function refuseUnlessAgreed(result: Verification, declared: readonly stri
   throw new UserError([`the servers ${what}, so the deploy stops before leadership moves`, ...details].join('\n'));
 }
 
-function throttledReport(progress: (line: string) => void): Report {
+export function throttledReport(progress: (line: string) => void): Report {
   let shown = performance.now();
   return nestedReport((line) => {
     if (performance.now() - shown < progressEvery) return;

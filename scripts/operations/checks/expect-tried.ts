@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { versionOfImage } from '../../../cluster/image-tag.js';
 import { exportersOf } from '../../../cluster/topology.js';
 import { withLock } from '../../../base/lock.mjs';
 import { changeRecord, recordMachines } from '../../state/deploy-record.js';
@@ -25,13 +24,16 @@ import { tryTls } from '../tls/users-certificate.js';
 import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
 import { trialTitle } from '../deploy/deploy-lines.js';
 import { expectMarkedMayGo } from '../deploy/expect-machines.js';
-import type { Findings } from '../../preflight/findings.js';
+import { merged, type Findings } from '../../preflight/findings.js';
 import { expectMarkedCluster } from './marker-check.js';
 import { holdUnprotected } from '../deploy/protect.js';
 import { closeArchivesToRestore, forgetLostCluster, pendingRestore } from '../backups/pending-restore.js';
 import { checkData, checkHost, hasPassedTrial } from './refusals.js';
 import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
-import { versionChange } from './version-change.js';
+import { hasNewerImage } from '../../access/data-versions.js';
+import { withLive } from '../../access/open.js';
+import { expectUpgradable, findVersionChange } from '../upgrade/check.js';
+import { settleUpgrade } from '../upgrade/settle.js';
 import { hasImage } from '../../access/engines.js';
 import { recordGivenUp } from '../machines/leftovers.js';
 import { holdMachinesForRun } from '../machines/lock.js';
@@ -92,8 +94,9 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   const { firstDeploy } = readRecord(recordPath(projectDirectory, cluster.prefix));
   if (firstDeploy?.finished !== false) await holdUnprotected(cluster, tools);
   const objects = await docker.objects(cluster.prefix);
-  const change = versionChange(versionOfImage(cluster.server.image), objects);
-  if (change !== undefined) throw new UserError(`no server was changed: ${change}`);
+  await settleUpgrade(cluster.prefix, objects, tools);
+  const change = await findVersionChange(cluster, objects, docker);
+  expectNone(merged(change));
   expectNone(await checkHost(cluster, objects, tools));
   const ends = endsOf(cluster, objects, docker);
   recordGivenUp(cluster, ends);
@@ -129,6 +132,11 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   const ofData = await checkData(cluster, await docker.objects(cluster.prefix), true, tools);
   expectNone(ofData);
   for (const warning of ofData.warnings) report.note(`warning: ${warning}`);
+  // once the roll has begun, it may be what makes the cluster healthy; Join applies these rules again
+  if (change.upgrades && !hasNewerImage(objects))
+    await withLive(cluster, async (live) => expectUpgradable(cluster, live, report)).catch((error: unknown) => {
+      throw error instanceof UserError ? new UserError(`no server was changed: ${error.message}`) : error;
+    });
   // the hooks that follow would wait for the lost cluster's leader
   if ((await pendingRestore(cluster, docker, isRestoreDue)) !== undefined) forgetLostCluster(cluster.prefix);
   // after all rules, so that a refused deploy does not lock the former version out

@@ -2,6 +2,7 @@
 import { basename } from 'node:path';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
+import { packageFor } from '../../../cluster/postgres-version.js';
 import { librariesIn } from '../../../cluster/settings/postgres.js';
 import type { Answer } from '../../access/ask-server.js';
 import {
@@ -78,10 +79,10 @@ export async function findLostDependencies(
 }
 
 function removedPackages({ packages = [] }: Container, { image, buildArguments }: Server): string[] {
-  const kept = [`postgresql-${versionOfImage(image)}`, ...(buildArguments['PACKAGES']?.split(' ') ?? [])].map(
-    withoutVersion,
-  );
-  return packages.map(withoutVersion).filter((name) => !kept.includes(name));
+  const version = versionOfImage(image);
+  const named = (name: string) => packageFor(withoutVersion(name), version);
+  const kept = [`postgresql-${version}`, ...(buildArguments['PACKAGES']?.split(' ') ?? [])].map(named);
+  return packages.map(withoutVersion).filter((name) => !kept.includes(named(name)));
 }
 
 function withoutVersion(name: string): string {

@@ -12,6 +12,7 @@ import { programDirectory } from '../../lib/paths.js';
 import type { ClusterChanges } from '../../plan/changes.js';
 import type { MarkerVerdict } from '../../plan/marker.js';
 import type { PlannedRestore, Situation } from '../../plan/situation.js';
+import type { PlannedUpgrade } from '../../plan/upgrade.js';
 import type { TerraformPlan } from '../../plan/terraform-plan.js';
 import { openDocker, type Docker } from '../../access/docker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
@@ -45,6 +46,8 @@ export interface Checks {
   readonly warnings?: readonly string[] | undefined;
   /** A refusal comes before the poolers are replaced. @default false */
   readonly keepsPoolers?: boolean;
+  /** See ReviewInput. */
+  readonly upgrade?: PlannedUpgrade | null | undefined;
   /** @default - no restore is requested */
   readonly restore?: PlannedRestore;
   /** @default - the state has no marker, or no hook compares it */
@@ -124,6 +127,7 @@ async function applyRules(cluster: HookCluster, { plan, changes, standalone, del
     unchecked: [...unidentified, ...ruled.unchecked, ...unbuilt, ...(ofRestore.unchecked ?? [])],
     restarts: ruled.restarts,
     warnings: ruled.warnings,
+    upgrade: ruled.upgrade,
     ...(restore !== undefined && { restore }),
     ...(marked !== undefined && { marked }),
   };

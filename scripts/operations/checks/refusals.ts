@@ -6,7 +6,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { versionOfImage } from '../../../cluster/image-tag.js';
 import { hostPorts } from '../../../cluster/topology.js';
 import { findShortages } from '../../preflight/capacity.js';
 import { findObstacles, findPortObstacles, portObstacles } from '../../preflight/guards.js';
@@ -18,7 +17,8 @@ import { findLostDependencies } from './lost-dependencies.js';
 import { findServerObstacles, type Obstacles, type Restart } from './obstacles.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { hasNewBucket, trySettings } from './trial.js';
-import { versionChange } from './version-change.js';
+import type { PlannedUpgrade } from '../../plan/upgrade.js';
+import { findVersionChange, previewUpgrade, type VersionChange } from '../upgrade/check.js';
 import { hasImage } from '../../access/engines.js';
 
 export interface RuleTools {
@@ -27,6 +27,20 @@ export interface RuleTools {
   readonly deleted?: readonly string[];
 }
 
+interface Refusals {
+  readonly refusals: string[];
+  readonly unchecked: string[];
+  readonly restarts: readonly Restart[];
+  readonly warnings?: readonly string[];
+  /** See ReviewInput. */
+  readonly upgrade?: PlannedUpgrade | null;
+}
+
+const settled: Partial<Record<VersionChange['decision'], string>> = {
+  finish: 'An upgrade of PostgreSQL was interrupted after its point of no return. The deploy finishes it.',
+  undo: 'An upgrade of PostgreSQL was interrupted before its point of no return. The deploy undoes it first.',
+};
+
 /**
  * What a deploy of `cluster` would be refused for, and what could not be checked. Whether Terraform's state knows the
  * cluster's objects is not among the rules: only the hook Guard asks that.
@@ -34,10 +48,7 @@ export interface RuleTools {
  * @returns also the servers that the deploy restarts, which Terraform's plan does not show
  * @throws UserError when Docker does not answer
  */
-export async function findRefusals(
-  cluster: HookCluster,
-  tools: RuleTools,
-): Promise<{ refusals: string[]; unchecked: string[]; restarts: readonly Restart[]; warnings?: readonly string[] }> {
+export async function findRefusals(cluster: HookCluster, tools: RuleTools): Promise<Refusals> {
   const machines = await checkMachines(cluster, tools.docker);
   // the other rules need the machines' engines
   if (machines.refusals.length > 0) return { refusals: [...machines.refusals], unchecked: [], restarts: [] };
@@ -45,21 +56,23 @@ export async function findRefusals(
     tools.docker.objects(cluster.prefix),
     hasImage(cluster.server.image, tools.docker),
   ]);
-  const change = versionChange(versionOfImage(cluster.server.image), objects);
+  const change = await findVersionChange(cluster, objects, tools.docker);
   // the data's needs and the trial would only repeat it
-  if (change !== undefined) return { refusals: [change], unchecked: [], restarts: [] };
+  if (change.refusals.length > 0) return { refusals: [...change.refusals], unchecked: [], restarts: [], upgrade: null };
+  const { upgrade = null, ...ofUpgrade } = change.upgrades ? await previewUpgrade(cluster, { objects, isBuilt }) : {};
   const [host, data, trial, tls] = await Promise.all([
     checkHost(cluster, objects, tools),
     checkData(cluster, objects, isBuilt, tools),
     previewTrial(cluster, isBuilt, tools),
     tryTls(cluster, tools, isBuilt),
   ]);
-  const { refusals, unchecked, unanswered } = merged(machines, host, data, trial, tls);
+  const { refusals, unchecked, unanswered } = merged(machines, ofUpgrade, host, data, trial, tls);
   return {
     refusals: [...refusals],
     unchecked: [...unchecked, ...unanswered.map((problem) => `${problem}.`)],
     restarts: data.restarts,
-    warnings: data.warnings,
+    warnings: data.warnings.concat(settled[change.decision] ?? []),
+    upgrade,
   };
 }
 

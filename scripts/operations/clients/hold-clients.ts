@@ -33,6 +33,8 @@ export interface HoldOptions {
   readonly force?: boolean;
   /** The command that a refusal recommends. @default - a forced switchover */
   readonly forcedCommand?: string | undefined;
+  /** The clients of the pool for reads wait too. @default false */
+  readonly withReads?: boolean;
 }
 
 /**
@@ -42,7 +44,8 @@ export interface HoldOptions {
  */
 export async function withClientsHeld<T>(live: Live, options: HoldOptions, change: () => Promise<T>): Promise<T> {
   const { primary, objects, report, force = false, forcedCommand = commandName('switchover', '--force') } = options;
-  const pool = { poolers: poolersOf(objects, 'primary'), node: primary };
+  const readers = options.withReads === true ? poolersOf(objects, 'standby') : [];
+  const pool = { poolers: [...poolersOf(objects, 'primary'), ...readers], node: primary };
   if (pool.poolers.length === 0) return change();
   const fix = `end it and run this again, or have it ended by ${forcedCommand}; nothing was changed`;
   const notes: string[] = [];

@@ -1,7 +1,7 @@
 /** Finds a newer minor release of PostgreSQL and requests it for the next deploy. */
 import { commandName } from '../../../base/commands.mjs';
 import { imageTag } from '../../../cluster/image-tag.js';
-import { defaultVersion } from '../../../cluster/postgres-version.js';
+import { oldestVersion } from '../../../cluster/postgres-version.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { baseImage } from '../../../base/docker.mjs';
 import { rememberSettings } from '../../state/deploy-record.js';
@@ -47,7 +47,7 @@ export function readPolicy(text: string): { installed: string | undefined; newes
 async function imageForLookup(settings: ClusterSettings, docker: Engines): Promise<string> {
   const built = imageTag(programDirectory, settings);
   // the base image knows only Debian's own version
-  const images = settings.postgresVersion === defaultVersion ? [built, baseImage] : [built];
+  const images = settings.postgresVersion === oldestVersion ? [built, baseImage] : [built];
   for (const image of images) {
     if (await hasImage(image, docker)) return image;
   }

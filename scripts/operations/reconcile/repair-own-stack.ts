@@ -13,6 +13,7 @@ import { readStatus } from '../../status/read-status.js';
 import { changeCluster } from '../change-cluster.js';
 import { startStopped } from '../deploy/start.js';
 import { seeLogs, waitForState } from '../node-commands.js';
+import { settleUpgrade } from '../upgrade/settle.js';
 import { declarationRecord } from './declaration.js';
 import { awaitServers } from './health.js';
 import { needForDeploy } from './need-for-deploy.js';
@@ -30,6 +31,7 @@ export async function repairOwnStack(report: Report): Promise<ClusterView> {
 
 async function repair(prefix: string, docker: Docker, report: Report): Promise<ClusterView> {
   const objects = await startContainers(prefix, docker, report);
+  await settleUpgrade(prefix, objects, { docker, report });
   const applied = (await readServerRecords(prefix, docker)).get(declarationRecord);
   if (applied === undefined) return judgeUndeclared(prefix, objects, report);
   const { cluster, version: storedBy } = applied;

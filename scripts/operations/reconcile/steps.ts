@@ -1,6 +1,7 @@
 /** Everything that brings a formed cluster to what is declared, in order. The same steps create and repair. */
 import { programVersion } from '../../../base/version.mjs';
 import { openWatch } from '../../access/read.js';
+import { runningVersion } from '../../access/data-versions.js';
 import { applyCatalog } from '../../catalog/apply.js';
 import { recordSource } from '../../state/archive-source.js';
 import { openPauseNote } from '../../access/pause-record.js';
@@ -19,6 +20,7 @@ import { updateExtensions } from '../extensions/update-extensions.js';
 import { spreadPasswords } from '../passwords/spread-passwords.js';
 import { enforceSettings } from '../settings/enforce-settings.js';
 import { applyTls } from '../tls/apply.js';
+import { upgradePostgres } from '../upgrade/upgrade.js';
 import { recordVersion } from '../version.js';
 import { storeDeclaration } from './declaration.js';
 import { awaitServers, configureCompanions } from './health.js';
@@ -43,6 +45,8 @@ export const steps: readonly Step[] = [
   { name: 'servers', hooks: [], run: awaitServers },
   // before a role is made. Version has it too, because no other hook runs when the last rule is deleted
   { name: 'access', hooks: ['join', 'catalog', 'version'], run: enforceAccess },
+  // before the verdict, which it is a part of
+  { name: 'upgrade', hooks: ['join'], run: upgradePostgres },
   { name: 'protection', hooks: ['protect'], run: protection },
   { name: 'companions', hooks: ['pooler', 'exporter'], run: configureCompanions },
   { name: 'passwords', hooks: ['join'], run: passwords },
@@ -68,8 +72,9 @@ async function declaration(run: Run): Promise<void> {
 /** A roll alone does not run Join, and may change what the archive's data needs. */
 async function records({ cluster, hook, docker, report }: Run): Promise<void> {
   const servers = { prefix: cluster.prefix, docker, containers: cluster.nodes.map(({ container }) => container) };
+  const version = await runningVersion(cluster.prefix, cluster.server.image, docker);
   await changeArchives(servers, () => {
-    recordSource(cluster);
+    recordSource(cluster, version);
   });
   // outside a hook, the step backups follows and seals
   if (hook !== undefined) await sealArchives(servers, { report, isOptional: true });

@@ -1,0 +1,25 @@
+/** The servers' record of what is left to do after a major upgrade. It counts once their data has its version. */
+import * as z from 'zod';
+import type { RecordKind } from './server-records.js';
+
+/** In the order in which they are done. */
+export const upgradeTasks = ['backup', 'slots', 'pools', 'extensions', 'indexes', 'statistics', 'verify'] as const;
+
+export type UpgradeTask = (typeof upgradeTasks)[number];
+
+const index = z.object({ database: z.string(), oid: z.number(), name: z.string() });
+
+const schema = z.object({
+  version: z.int(),
+  left: z.array(z.enum(upgradeTasks)).readonly(),
+  /** The logical slots from before the upgrade. */
+  slots: z.array(z.object({ name: z.string(), database: z.string() })).readonly(),
+  /** Those to rebuild. A rebuilt one has another OID. @default - they were not listed yet */
+  indexes: z.array(index).readonly().optional(),
+});
+
+export type UpgradeRecord = Readonly<z.infer<typeof schema>>;
+
+export type StaleIndex = Readonly<z.infer<typeof index>>;
+
+export const upgradeRecord: RecordKind<UpgradeRecord> = { name: 'upgrade', schema };

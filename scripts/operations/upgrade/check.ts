@@ -1,0 +1,107 @@
+/** The rules for a deploy that declares another version of PostgreSQL than the data has, for the hooks and the review. */
+import { programVersion } from '../../../base/version.mjs';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { versionOfImage } from '../../../cluster/image-tag.js';
+import {
+  defaultMaxUpgradePause,
+  downgradeText,
+  newestVersion,
+  oldestVersion,
+} from '../../../cluster/postgres-version.js';
+import { hasNewerImage, newestOf, readDataVersions } from '../../access/data-versions.js';
+import type { ClusterObjects, Docker } from '../../access/docker.js';
+import { withLive, type Live } from '../../access/open.js';
+import { readServerRecords } from '../../access/server-records.js';
+import { serverVolumes } from '../../access/server-volumes.js';
+import { messageOf, UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import type { PlannedUpgrade } from '../../plan/upgrade.js';
+import { declarationRecord } from '../reconcile/declaration.js';
+import { decide, type Decision } from './decide.js';
+import { describeIndex, listStaleIndexes } from './indexes.js';
+import { findLibraryRefusals } from './libraries.js';
+import { findUpgradeObstacles } from './obstacles.js';
+import { declarationRefusals } from './other-changes.js';
+import { estimatePause, rehearsePause } from './pause.js';
+
+export interface VersionChange {
+  /** What no image and no rehearsal can change. */
+  readonly refusals: readonly string[];
+  /** The deploy upgrades the data. */
+  readonly upgrades: boolean;
+  /** What it does first with an interrupted upgrade. */
+  readonly decision: Decision['kind'];
+}
+
+const same: VersionChange = { refusals: [], upgrades: false, decision: 'nothing' };
+
+/** Read-only. Data without a container, whose version no image tells, is left to the trial. */
+export async function findVersionChange(
+  cluster: HookCluster,
+  objects: ClusterObjects,
+  docker: Docker,
+): Promise<VersionChange> {
+  const declared = versionOfImage(cluster.server.image);
+  if (declared === oldestVersion && !hasNewerImage(objects)) return same;
+  const servers = await readDataVersions(serverVolumes(cluster.prefix, objects, cluster.server.image), docker);
+  const decision = decide(servers);
+  if (decision.kind === 'stop') return { ...same, refusals: [decision.reason] };
+  const present = newestOf(servers) ?? declared;
+  const found = { ...same, decision: decision.kind };
+  if (present > declared) return { ...found, refusals: [downgradeText(present, declared)] };
+  if (present === declared) return found;
+  const applied = (await readServerRecords(cluster.prefix, docker)).get(declarationRecord);
+  return { ...found, upgrades: true, refusals: declarationRefusals(cluster, applied, programVersion()).map(ofUpgrade) };
+}
+
+/** For the review, which builds no image and so rehearses nothing. */
+export async function previewUpgrade(
+  cluster: HookCluster,
+  { objects, isBuilt }: { readonly objects: ClusterObjects; readonly isBuilt: boolean },
+): Promise<{ refusals: string[]; upgrade: PlannedUpgrade }> {
+  return withLive(cluster, async (live) => {
+    const { refusals, query } = await findUpgradeObstacles(cluster, live);
+    // once the roll has begun, the deploy repairs the servers before it applies the rules
+    if (query === undefined) return { refusals: hasNewerImage(objects) ? [] : refusals.map(ofUpgrade), upgrade: {} };
+    if (isBuilt) refusals.push(...(await librariesOf(cluster, live.docker)));
+    const indexes = (await listStaleIndexes(query)).map(describeIndex);
+    const upgrade = { pause: await estimatePause(query), indexes, maxPause: maxPauseOf(cluster) };
+    return { refusals: refusals.map(ofUpgrade), upgrade };
+  }).catch((error: unknown) => {
+    throw new UserError(`the upgrade could not be checked: ${messageOf(error)}`);
+  });
+}
+
+/** Needs the image, and changes nothing. @throws UserError with every cause */
+export async function expectUpgradable(cluster: HookCluster, live: Live, report: Report): Promise<void> {
+  try {
+    const query = await report.step('nothing stands in the way of the upgrade', async () => {
+      const found = await findUpgradeObstacles(cluster, live);
+      const refusals = [...found.refusals, ...(found.query ? await librariesOf(cluster, live.docker) : [])];
+      if (found.query === undefined || refusals.length > 0) throw new UserError(refusals.join('\n       '));
+      return found.query;
+    });
+    const pause = await report.step('the upgrade is rehearsed on a copy of the schema', async () =>
+      rehearsePause(cluster, query, live.docker),
+    );
+    if (pause > maxPauseOf(cluster))
+      throw new UserError(
+        `by its rehearsal it pauses the cluster for about ${pause} s, and maxUpgradePause is ${maxPauseOf(cluster)}; raise that to accept the pause`,
+      );
+    report.note(`by the rehearsal, reads and writes will pause for about ${pause} s`);
+  } catch (error) {
+    throw new UserError(ofUpgrade(messageOf(error)));
+  }
+}
+
+async function librariesOf({ server, nodes }: HookCluster, docker: Docker): Promise<string[]> {
+  return findLibraryRefusals(server.image, nodes[0]?.container ?? '', docker);
+}
+
+function maxPauseOf({ maxUpgradePause = defaultMaxUpgradePause }: HookCluster): number {
+  return maxUpgradePause;
+}
+
+function ofUpgrade(cause: string): string {
+  return `the upgrade to PostgreSQL ${newestVersion} cannot begin: ${cause}`;
+}

@@ -1,0 +1,147 @@
+/** What follows an upgrade while the new version serves. Each task can be interrupted and repeated. */
+import { commandName } from '../../../base/commands.mjs';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { withSession } from '../../access/ask-server.js';
+import type { Live } from '../../access/open.js';
+import { withConsole } from '../../access/pool-console.js';
+import { openWatch, readExistingCluster } from '../../access/read.js';
+import { writeServerRecord } from '../../access/server-records.js';
+import { escapeIdentifier } from '../../access/sql.js';
+import { upgradeRecord, type UpgradeRecord, type UpgradeTask } from '../../access/upgrade-record.js';
+import { primaryOf } from '../../access/view.js';
+import { awaitPrimary } from '../../catalog/session.js';
+import { messageOf, UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { required } from '../../lib/shell.js';
+import { sendBackupSettings } from '../backups/backup-settings.js';
+import { backupServer, makeBackup, readBackupsOf } from '../backups/make-backup.js';
+import { storePasswords } from '../backups/stored-passwords.js';
+import { settle } from '../deploy/settle.js';
+import { awaitSlotCopies } from '../leader/await-slots.js';
+import { listDatabases, listStaleIndexes, rebuildIndexes } from './indexes.js';
+import { recordLostSlots } from './slots.js';
+import { expectVerified } from './verified.js';
+
+interface FollowUp {
+  readonly cluster: HookCluster;
+  readonly live: Live;
+  readonly report: Report;
+  readonly record: UpgradeRecord;
+  readonly save: (change: Partial<UpgradeRecord>) => Promise<void>;
+}
+
+/** Milliseconds. */
+const longDeadline = 86_400_000;
+
+const tasks: Readonly<Record<UpgradeTask, (work: FollowUp) => Promise<void>>> = {
+  slots,
+  backup,
+  pools,
+  extensions,
+  indexes,
+  statistics,
+  verify: async ({ live, report }) => expectVerified(live, report),
+};
+
+/** Does every task that it can. @throws UserError naming those that have failed */
+export async function followUp(cluster: HookCluster, begun: UpgradeRecord, live: Live, report: Report): Promise<void> {
+  let record = begun;
+  const save: FollowUp['save'] = async (change) => {
+    record = { ...record, ...change };
+    await writeServerRecord(cluster.prefix, live.docker, upgradeRecord, record);
+  };
+  await report.step('the servers work together', async (progress) =>
+    settle(openWatch(live, live.clock), live.clock, progress),
+  );
+  const failures: string[] = [];
+  for (const task of begun.left) {
+    try {
+      await tasks[task]({ cluster, live, report, record, save });
+      await save({ left: record.left.filter((one) => one !== task) });
+    } catch (error) {
+      failures.push(messageOf(error));
+    }
+  }
+  if (failures.length > 0)
+    throw new UserError(
+      `PostgreSQL ${record.version} serves, but its upgrade is not finished: ${failures.join('\n       ')}\n` +
+        `       Then deploy again, or run ${commandName('start')}`,
+    );
+}
+
+/** Only the primary has the slots until the standbys have copied them. */
+async function slots({ live, report, record }: FollowUp): Promise<void> {
+  if (record.slots.length === 0) return;
+  const lost = await recordLostSlots(record.slots, await awaitPrimary(live));
+  if (lost.length > 0) report.note(`warning: the logical slots ${lost.join(', ')} were lost in the upgrade`);
+  const view = await readExistingCluster(live);
+  const standbys = view.nodes.filter((node) => node !== primaryOf(view));
+  await report
+    .step('the standbys have copies of the logical slots', async (progress) => {
+      for (const standby of standbys) await awaitSlotCopies(live, view, [standby], progress);
+    })
+    .catch(() => {
+      // it depends on the consumers, and the status shows it for as long as it lasts
+      report.note(`warning: a logical slot would not survive a failover yet; ${commandName('status')} tells why`);
+    });
+}
+
+async function backup({ cluster, live, report }: FollowUp): Promise<void> {
+  if (cluster.backup === undefined) return;
+  await sendBackupSettings(cluster, { docker: live.docker, report });
+  await storePasswords(cluster.prefix, live.docker, report);
+  if ((await readBackupsOf(live, await backupServer(live))).made.length === 0)
+    await makeBackup(live, { full: true, report });
+}
+
+/** PgBouncer tells new clients the server_version of its first connection, until it is told to reconnect. */
+async function pools({ live: { prefix, docker } }: FollowUp): Promise<void> {
+  const { poolers = [] } = await docker.objects(prefix);
+  for (const { container } of poolers)
+    await withConsole(docker, container, async ({ ask }) => {
+      await ask('RECONNECT');
+    });
+}
+
+/** An extension works at its old version, so a failure is a warning. pgraft has a step of its own. */
+async function extensions({ live, report }: FollowUp): Promise<void> {
+  const query = await awaitPrimary(live);
+  const text = `select name, default_version as version from pg_available_extensions
+                 where installed_version <> default_version and name <> 'pgraft' order by name`;
+  for (const database of await listDatabases(query)) {
+    for (const { name, version } of await query<{ name: string; version: string }>(text, { database })) {
+      const update = `alter extension ${escapeIdentifier(name)} update`;
+      const outcome = await query(update, { database, deadline: longDeadline }).then(
+        () => `database ${database}: extension ${name} updated to ${version}`,
+        (error: unknown) => `warning: in database ${database}, ${update} has failed: ${messageOf(error)}`,
+      );
+      report.note(outcome);
+    }
+  }
+}
+
+async function indexes({ live, report, record, save }: FollowUp): Promise<void> {
+  const query = await awaitPrimary(live);
+  const stale = record.indexes ?? (await listStaleIndexes(query));
+  if (stale.length === 0) return;
+  await save({ indexes: stale });
+  await report.step('the indexes that depend on Unicode are rebuilt', async (progress) =>
+    rebuildIndexes(stale, query, progress),
+  );
+}
+
+/** pg_upgrade keeps all but the extended statistics; a rebuilt expression index may lack its own. */
+async function statistics({ live, report }: FollowUp): Promise<void> {
+  const container = await backupServer(live);
+  const command = [
+    ...withSession,
+    'vacuumdb',
+    '--username=postgres',
+    '--all',
+    '--analyze-only',
+    '--missing-stats-only',
+  ];
+  await report.step('missing statistics are gathered', async () =>
+    required(await live.docker.exec(container, command, { deadline: longDeadline }), 'vacuumdb', 'fix that'),
+  );
+}

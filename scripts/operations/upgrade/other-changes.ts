@@ -1,0 +1,31 @@
+/** An upgrade is the only change of its deploy, so that the way back is one line too. Pure. */
+import { declarationHash } from '../../../cluster/declaration.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { isActive } from '../../../cluster/hosts.js';
+import { oldestVersion, packageFor } from '../../../cluster/postgres-version.js';
+import type { AppliedDeclaration } from '../reconcile/declaration.js';
+
+/** @param version of this program @returns what the declaration alone is refused for */
+export function declarationRefusals(
+  cluster: HookCluster,
+  applied: AppliedDeclaration | undefined,
+  version: string,
+): string[] {
+  const first = `deploy that with postgresVersion ${oldestVersion} first`;
+  const refusals: string[] = [];
+  if (applied?.version !== version)
+    refusals.push(`pgraft-cluster ${version} has not deployed this cluster yet; ${first}`);
+  else if (cluster.machines?.every(isActive) === false) refusals.push(`a machine is leaving or lost; ${first}`);
+  else if (besidesVersion(cluster) !== besidesVersion(applied.cluster))
+    refusals.push(`it changes more than postgresVersion; ${first}`);
+  if (cluster.backup === undefined && cluster.upgradeWithoutBackup !== true)
+    refusals.push('the cluster has no backups; set backup in a deploy before, or set upgradeWithoutBackup');
+  return refusals;
+}
+
+function besidesVersion(cluster: HookCluster): string {
+  const packages = cluster.server.buildArguments['PACKAGES']?.split(' ') ?? [];
+  const names = new Set(packages.map((name) => packageFor(name, oldestVersion)));
+  const server = { ...cluster.server, image: '', buildArguments: { PACKAGES: [...names].sort().join() } };
+  return declarationHash({ cluster: { ...cluster, server, definitions: {} } });
+}

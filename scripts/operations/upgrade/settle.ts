@@ -1,0 +1,54 @@
+/** Finishes or undoes an upgrade that was interrupted. It needs no PostgreSQL and no running container. */
+import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
+import { hasNewerImage, readDataVersions, type DataVersion } from '../../access/data-versions.js';
+import type { ClusterObjects, Docker } from '../../access/docker.js';
+import { inVolume, noImage, serverVolumes, type ServerVolume } from '../../access/server-volumes.js';
+import { UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { decide } from './decide.js';
+
+interface Tools {
+  readonly docker: Docker;
+  readonly report: Report;
+}
+
+/** After `wait`, a server is undone or ready, so the second decision is another. */
+const rounds = 3;
+
+/** Call it under the cluster's lock. @throws UserError when it cannot be decided; no server was changed then */
+export async function settleUpgrade(prefix: string, objects: ClusterObjects, { docker, report }: Tools): Promise<void> {
+  if (!hasNewerImage(objects)) return;
+  const volumes = serverVolumes(prefix, objects);
+  const runIn = async (servers: readonly DataVersion[], command: string) => {
+    const chosen = volumes.filter(({ id }) => servers.some((server) => server.id === id));
+    await Promise.all(chosen.map(async (volume) => tell(volume, command, docker)));
+  };
+  for (let round = 0; round < rounds; round += 1) {
+    const decision = decide(await readDataVersions(volumes, docker));
+    switch (decision.kind) {
+      case 'nothing':
+        return;
+      case 'stop':
+        throw new UserError(decision.reason);
+      case 'wait':
+        await runIn(decision.servers, 'abandon');
+        break;
+      case 'finish':
+        return report.step(`the interrupted upgrade to PostgreSQL ${newestVersion} is finished`, async () =>
+          runIn(decision.servers, 'commit'),
+        );
+      case 'undo':
+        return report.step(
+          `the interrupted upgrade is undone, and PostgreSQL ${oldestVersion} starts again`,
+          async () => runIn(decision.servers, 'undo'),
+        );
+    }
+  }
+  throw new UserError('another deploy is upgrading PostgreSQL; run this again when that has ended');
+}
+
+async function tell(server: ServerVolume, command: string, docker: Docker): Promise<void> {
+  const outcome = await inVolume(server, ['-c', `pgraft-node upgrade ${command}`], 'rw', docker);
+  if (outcome?.ok === true) return;
+  throw new UserError(`${server.volume}, pgraft-node upgrade ${command}: ${outcome?.problem ?? noImage}; deploy again`);
+}

@@ -1,0 +1,60 @@
+/** The reconciler's step that brings the data to the declared version of PostgreSQL, once all servers have its image. */
+import { versionOfImage } from '../../../cluster/image-tag.js';
+import { oldestVersion } from '../../../cluster/postgres-version.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { runningVersion } from '../../access/data-versions.js';
+import type { Live } from '../../access/open.js';
+import { readExistingCluster } from '../../access/read.js';
+import { refreshSecrets } from '../../access/recover-secrets.js';
+import { readServerRecords, writeServerRecord } from '../../access/server-records.js';
+import { upgradeRecord, upgradeTasks } from '../../access/upgrade-record.js';
+import { primaryOf } from '../../access/view.js';
+import { awaitPrimary } from '../../catalog/session.js';
+import { nestedReport, type Report } from '../../lib/report.js';
+import { archiveNow, makeBackup } from '../backups/make-backup.js';
+import { switchover } from '../leader/switchover.js';
+import type { Run } from '../reconcile/step.js';
+import { expectUpgradable } from './check.js';
+import { convertCluster } from './convert.js';
+import { followUp } from './follow-up.js';
+import { listSlots } from './slots.js';
+import { expectVerified } from './verified.js';
+
+/** Only a deploy begins an upgrade, since only that is reviewed. `start` does what is left of one. */
+export async function upgradePostgres(run: Run): Promise<void> {
+  const { cluster, hook, docker, report, withLive } = run;
+  const { prefix, server } = cluster;
+  const version = versionOfImage(server.image);
+  if (version === oldestVersion) return;
+  if ((await runningVersion(prefix, server.image, docker)) < version) {
+    if (hook === undefined) return;
+    await withLive(async (live) => upgrade(cluster, version, live, report));
+  }
+  const record = (await readServerRecords(prefix, docker)).get(upgradeRecord);
+  if (record?.version !== version || record.left.length === 0) return;
+  await withLive(async (live) => followUp(cluster, record, live, report));
+  // the new Raft group has a new key
+  await refreshSecrets(docker, prefix);
+  run.healthy = undefined;
+}
+
+async function upgrade(cluster: HookCluster, version: number, live: Live, report: Report): Promise<void> {
+  await expectUpgradable(cluster, live, report);
+  await expectVerified(live, report);
+  const lowest = Math.min(...cluster.nodes.map(({ id }) => id));
+  if (primaryOf(await readExistingCluster(live))?.id !== lowest)
+    await report.step('the first server takes over', async (progress) =>
+      switchover(live, { to: String(lowest), report: nestedReport(progress) }),
+    );
+  if (cluster.backup !== undefined) await makeBackup(live, { full: false, report });
+  await beginPause(cluster, version, live, report);
+}
+
+/** All that follows the checks. The server with the lowest id must be the primary. */
+export async function beginPause(cluster: HookCluster, version: number, live: Live, report: Report): Promise<void> {
+  const slots = await listSlots(await awaitPrimary(live));
+  await writeServerRecord(cluster.prefix, live.docker, upgradeRecord, { version, left: upgradeTasks, slots });
+  // the pause archives the rest
+  if (cluster.backup !== undefined) await archiveNow(live, report);
+  await convertCluster(cluster, live, report);
+}
