@@ -1,6 +1,10 @@
 /** Which version of PostgreSQL the data in each volume has, and how far an upgrade has come there (images/server/node/upgrade.sh). */
+import { withoutLost } from '../../cluster/hosts.js';
 import { versionOfImage } from '../../cluster/image-tag.js';
 import { newestVersion, oldestVersion } from '../../cluster/postgres-version.js';
+import { volumeName } from '../../cluster/topology.js';
+import { UserError } from '../lib/errors.js';
+import { UnreachableError } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
 import { volumeDirectory } from './server-facts.js';
 import { inVolume, noImage, serverVolumes, type ServerVolume } from './server-volumes.js';
@@ -23,40 +27,61 @@ sed 's/^/marked /' ${newestVersion}/upgrade/marked 2>/dev/null
 ! test -e ${newestVersion}/upgrade/ready || echo ready
 ! test -e ${newestVersion}/main || echo new`;
 
-/** Without a newer image, all data is of the oldest version, and nothing need be asked. */
 export function hasNewerImage({ containers }: Pick<ClusterObjects, 'containers'>): boolean {
   return containers.some(({ image = '' }) => versionOfImage(image) !== oldestVersion);
 }
 
-/** Also reads stopped servers. @throws UnreachableError */
-export async function readDataVersions(volumes: readonly ServerVolume[], docker: Docker): Promise<DataVersion[]> {
-  return Promise.all(
-    volumes.map(async (server) => {
-      const { id, volume } = server;
-      const outcome = await inVolume(server, ['-c', script], 'ro', docker);
-      if (outcome?.ok !== true) return { id, volume, version: undefined, problem: outcome?.problem ?? noImage };
-      const lines = outcome.stdout.split('\n');
-      if (lines.includes('new')) return { id, volume, version: newestVersion };
-      const marked = /^marked (.*)/m.exec(outcome.stdout)?.[1]?.split(' ').map(Number);
-      const version = lines.includes('old') ? oldestVersion : undefined;
-      return { id, volume, version, ...(marked && { marked, isReady: lines.includes('ready') }) };
-    }),
+/** Every volume, also of stopped servers and of machines that do not answer. One that is marked lost has none. */
+export async function readDataVersions(
+  prefix: string,
+  objects: ClusterObjects,
+  docker: Docker,
+  image?: string,
+): Promise<DataVersion[]> {
+  const silent = withoutLost(objects.machines).flatMap(({ id, problem }) =>
+    problem === undefined ? [] : [{ id, volume: volumeName(prefix, id), version: undefined, problem }],
   );
+  const read = serverVolumes(prefix, objects, image).map(async (server) => readOne(server, docker));
+  return [...(await Promise.all(read)), ...silent];
 }
 
-/** The newest among `servers`; undefined if none has data. Pure. */
+async function readOne(server: ServerVolume, docker: Docker): Promise<DataVersion> {
+  const { id, volume } = server;
+  const outcome = await inVolume(server, ['-c', script], 'ro', docker).catch((error: unknown) => {
+    if (error instanceof UnreachableError) return { ok: false, stdout: '', problem: error.message };
+    throw error;
+  });
+  if (outcome?.ok !== true) return { id, volume, version: undefined, problem: outcome?.problem ?? noImage };
+  const lines = outcome.stdout.split('\n');
+  if (lines.includes('new')) return { id, volume, version: newestVersion };
+  const marked = /^marked (.*)/m.exec(outcome.stdout)?.[1]?.split(' ').map(Number);
+  const version = lines.includes('old') ? oldestVersion : undefined;
+  return { id, volume, version, ...(marked && { marked, isReady: lines.includes('ready') }) };
+}
+
+/** The newest among `servers`; undefined if none is known to have data. Pure. */
 export function newestOf(servers: readonly DataVersion[]): number | undefined {
   const versions = servers.flatMap(({ version }) => version ?? []);
   return versions.length === 0 ? undefined : Math.max(...versions);
 }
 
-/** The version of a cluster's data; undefined if no volume tells. */
+/** The version of a cluster's data; undefined if it has none. @throws UserError if no volume tells */
 export async function readDataVersion(prefix: string, docker: Docker): Promise<number | undefined> {
-  return newestOf(await readDataVersions(serverVolumes(prefix, await answeringObjects(prefix, docker)), docker));
+  const servers = await readDataVersions(prefix, await answeringObjects(prefix, docker), docker);
+  const [version, unread] = [newestOf(servers), servers.find(({ problem }) => problem !== undefined)];
+  if (version !== undefined || unread === undefined) return version;
+  throw new UserError(
+    `the version of the data cannot be read (${unread.volume}: ${unread.problem ?? ''}); run this again`,
+  );
 }
 
 /** The version that the servers run once they all have `image`. */
 export async function runningVersion(prefix: string, image: string, docker: Docker): Promise<number> {
   const newest = versionOfImage(image);
   return newest === oldestVersion ? newest : ((await readDataVersion(prefix, docker)) ?? newest);
+}
+
+/** False if all data is of the oldest version, and no upgrade was begun. It asks nothing. */
+export function mayBeUpgraded(prefix: string, objects: ClusterObjects): boolean {
+  return hasNewerImage(objects) || serverVolumes(prefix, objects).some(({ container }) => container === undefined);
 }

@@ -71,9 +71,18 @@ export async function inVolume(
 
 /** Any image of the servers has a shell. One that was loaded or pulled lacks the tag of the latest. */
 async function imageOn(engine: Engine, preferred: readonly string[]): Promise<string | undefined> {
-  const latest = postgresVersions.map(latestImage);
-  for (const image of [...preferred, ...latest]) if (await engine.hasImage(image)) return image;
-  const filters = latest.flatMap((image) => ['--filter', `reference=${image}-*`]);
+  const tagged = await preferredOrLatest(engine, preferred);
+  if (tagged !== undefined) return tagged;
+  const filters = postgresVersions.map(latestImage).flatMap((image) => ['--filter', `reference=${image}-*`]);
   const [[newest] = []] = await engine.rows(['image', 'ls', '--format', '{{.Repository}}:{{.Tag}}', ...filters]);
   return newest;
+}
+
+export async function preferredOrLatest(
+  engine: Engine,
+  preferred: readonly string[] = [],
+): Promise<string | undefined> {
+  for (const image of [...preferred, ...postgresVersions.map(latestImage)])
+    if (await engine.hasImage(image)) return image;
+  return undefined;
 }

@@ -3,17 +3,26 @@ import * as z from 'zod';
 import type { RecordKind } from './server-records.js';
 
 /** In the order in which they are done. */
-export const upgradeTasks = ['backup', 'slots', 'pools', 'extensions', 'indexes', 'statistics', 'verify'] as const;
+export const upgradeTasks = [
+  'settings',
+  'backup',
+  'slots',
+  'pools',
+  'extensions',
+  'indexes',
+  'statistics',
+  'verify',
+] as const;
 
 export type UpgradeTask = (typeof upgradeTasks)[number];
 
-const index = z.object({ database: z.string(), oid: z.number(), name: z.string() });
+const index = z.object({ database: z.string(), oid: z.number(), name: z.string(), excludes: z.boolean() });
 
 const schema = z.object({
   version: z.int(),
   left: z.array(z.enum(upgradeTasks)).readonly(),
-  /** The logical slots from before the upgrade. */
-  slots: z.array(z.object({ name: z.string(), database: z.string() })).readonly(),
+  /** Those of pgraft_get_config(), which were in the old Raft log. */
+  settings: z.record(z.string(), z.string()),
   /** Those to rebuild. A rebuilt one has another OID. @default - they were not listed yet */
   indexes: z.array(index).readonly().optional(),
 });

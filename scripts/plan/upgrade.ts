@@ -50,7 +50,9 @@ export function upgradeWarnings(input: ReviewInput): Finding[] {
       `The point of no return is at the end of the pause, when every server is ready for PostgreSQL ${newestVersion}. A failure before it ` +
         `goes back to ${oldestVersion} and loses nothing. After it, ${oldestVersion} takes a new cluster.`,
     ),
-    finding(`The upgrade updates every extension, and begins a new archive if there are backups. ${rebuilt}`),
+    finding(
+      `The upgrade updates every extension, and begins a new archive if there are backups. ${rebuilt} Partition keys, constraints and materialized views are not checked against the newer Unicode.`,
+    ),
     doubt(`The deploy rehearses the upgrade on a copy of the schema, and changes no server if that fails.${limit}`),
   ];
 }

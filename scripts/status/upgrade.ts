@@ -8,8 +8,9 @@ import { upgradeRecord, type UpgradeRecord, type UpgradeTask } from '../access/u
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 
 const tasks: Readonly<Record<UpgradeTask, string>> = {
-  slots: 'the check of the logical slots',
+  settings: "the Raft group's settings",
   backup: 'the first backup',
+  slots: 'the copies of the logical slots',
   pools: "the renewal of the pools' connections",
   extensions: 'the update of the extensions',
   indexes: 'the rebuilding of indexes',

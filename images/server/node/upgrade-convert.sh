@@ -12,10 +12,22 @@ make_empty_cluster() {
     --username postgres --auth-local peer --auth-host scram-sha-256 >/dev/null
 }
 
-# upgrade_convert: the new pg_control gets the limits of these settings, which the standbys must reach (R20).
+# check_running_server: a rehearsal has only what a dump shows. pg_upgrade first tries to start the old server, and turns
+# to the running one if that fails. Without a configuration it always does.
+check_running_server() {
+  run_pg_upgrade /nonexistent --check --old-port "$postgres_port" --new-port $((postgres_port == 50432 ? 50433 : 50432))
+}
+
 upgrade_convert() {
-  local output
   write_bare_conf old "$data_dir" < <(conversion_settings)
+  run_pg_upgrade "$upgrade_work_dir/old.conf" --no-sync --jobs "$(clamp "$(nproc)" 1 4)"
+  [[ -z "${PGRAFT_LOGICAL_REPLICATION:-}" ]] || ! has_files "$upgraded_dir/pg_replslot" || record_slots
+}
+
+# run_pg_upgrade <configuration of the old server> [options]: the new pg_control gets the limits of the settings, which the
+# standbys must reach (R20).
+run_pg_upgrade() {
+  local output
   write_bare_conf new "$upgraded_dir" < <(
     conversion_settings
     setting archive_mode off
@@ -23,12 +35,23 @@ upgrade_convert() {
     major="$newer_major" slot_settings
     setting io_method sync
   )
-  cd "$upgrade_work_dir"
+  cd "$upgrade_work_dir" || exit
   output="$(
-    PGOPTIONS="$superuser_options" "$newer_bin/pg_upgrade" --link --no-sync --jobs "$(clamp "$(nproc)" 1 4)" --username postgres \
-      --old-bindir "/usr/lib/postgresql/$former_major/bin" --old-datadir "$data_dir" --old-options "-c config_file=$PWD/old.conf" \
-      --new-datadir "$upgraded_dir" --new-options "-c config_file=$PWD/new.conf" --socketdir "$PWD" 2>&1
+    PGOPTIONS="$superuser_options" "$newer_bin/pg_upgrade" --link --username postgres --socketdir "$PWD" "${@:2}" \
+      --old-bindir "/usr/lib/postgresql/$former_major/bin" --old-datadir "$data_dir" --old-options "-c config_file=$1" \
+      --new-datadir "$upgraded_dir" --new-options "-c config_file=$PWD/new.conf" 2>&1
   )" || fail "pg_upgrade failed: $(conversion_problem "$output")"
+}
+
+# record_slots: pg_upgrade omits the table of server/slot_record.c. With it, a standby that is promoted before it has copies
+# of the slots names them as lost (R35).
+record_slots() {
+  PATH="$newer_bin:$PATH" new_data_dir="$upgraded_dir" single_user postgres -c config_file="$upgrade_work_dir/new.conf" \
+    -c allow_system_table_mods=on -c fsync=off <<'END'
+CREATE TABLE pg_catalog.pgraft_known_slots (slot_name text PRIMARY KEY, database text NOT NULL, failover boolean NOT NULL) USING heap;
+GRANT SELECT ON pg_catalog.pgraft_known_slots TO PUBLIC;
+INSERT INTO pg_catalog.pgraft_known_slots SELECT slot_name, database, failover FROM pg_catalog.pg_replication_slots;
+END
 }
 
 # conversion_settings: each start allocates the buffers, and each new database scans them.
@@ -39,11 +62,11 @@ conversion_settings() {
   setting huge_pages off
 }
 
-# conversion_problem <output of pg_upgrade>: that names files, which the undo removes.
+# conversion_problem <output of pg_upgrade>: what follows the last step that passed, and the files that it names.
 conversion_problem() {
   local files="$upgraded_dir/pg_upgrade_output.d"
   {
-    grep -v -e ' ok$' -e '^$' <<<"$1" | sed -n '/fatal$\|failure/I,$p' | grep -v -e "$files" -e 'in the file:$' -e 'cause of the failure' -e '^Failure, exiting'
+    tac <<<"$1" | sed '/ ok$/,$d' | tac | grep -v -e "$files" -e 'cause of the failure' -e '^Failure, exiting'
     grep -hs -m 1 -A 1 -E '(error|FATAL): ' "$files"/*/log/pg_upgrade_{dump*,utility}.log
     head -qn 5 "$files"/*/*.txt 2>/dev/null
   } | tr -s '\n ' ' ' | cut -c -1500 || true
@@ -51,7 +74,7 @@ conversion_problem() {
 
 # upgrade_catalog: prints all but the linked files, as base64. The logical slots are the primary's alone.
 upgrade_catalog() {
-  cd "$upgraded_dir"
+  cd "$upgraded_dir" || exit
   find base -type f -links +1 -regex '.*/[0-9]+' >"$linked_list"
   find . -path './pg_replslot/*' -prune -o \( -type d -o -links 1 \) -print0 |
     tar --create --null --no-recursion --files-from - | gzip --fast | base64 --wrap 0

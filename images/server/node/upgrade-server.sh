@@ -49,9 +49,9 @@ stop_bare() {
   wait_gone "$pid" 60000 || fail "PostgreSQL has not stopped in 60 s"
 }
 
-# bare_says <condition>
-bare_says() {
-  [[ "$(socket_dir="$upgrade_work_dir" try_local_query "SELECT $1")" == t ]]
+# socket_says <directory> <condition>
+socket_says() {
+  [[ "$(socket_dir="$1" try_local_query "SELECT $2")" == t ]]
 }
 
 # upgrade_lead: continues the timeline, as if the primary had not stopped. Extensions' workers could write.
@@ -73,14 +73,14 @@ upgrade_follow() {
 
 # upgrade_level <standbys>: a primary that stops sends its streaming standbys all WAL.
 upgrade_level() {
-  await_true "$1 standbys to stream" bare_says "count(*) = $1 FROM pg_stat_replication WHERE state = 'streaming'"
+  await_true "$1 standbys to stream" socket_says "$upgrade_work_dir" "count(*) = $1 FROM pg_stat_replication WHERE state = 'streaming'"
   stop_bare
   print_checkpoint
 }
 
 # upgrade_catch_up <LSN of the primary's checkpoint>: the deploy judges the result.
 upgrade_catch_up() {
-  (await_true "the replay" bare_says "pg_last_wal_replay_lsn() > '$1'") || true
+  (await_true "the replay" socket_says "$upgrade_work_dir" "pg_last_wal_replay_lsn() > '$1'") || true
   stop_bare
   print_checkpoint
 }

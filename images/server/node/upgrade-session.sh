@@ -14,7 +14,7 @@ run_upgrade_session() {
   ! is_upgrade_committed || fail "this server is upgraded already"
   undo_upgrade
   trap '' PIPE # the deploy may be gone
-  trap 'end_upgrade_processes; undo_unless_decided' EXIT
+  trap undo_unless_decided EXIT
   mkdir "$upgrade_work_dir"
   while read -r -t "$upgrade_silence" -a words; do
     case "${words[0]}" in
@@ -53,13 +53,37 @@ upgrade_prepare() {
   durable_write "$upgrade_dir/raft.key" "$2"$'\n'
   durable_write "$upgrade_dir/formation.token" "$3"$'\n'
   durable_write "$upgrade_dir/initial_cluster" "$4"$'\n'
-  [[ "$1" != primary ]] || make_empty_cluster
+  [[ "$1" == primary ]] || return 0
+  make_empty_cluster
+  check_running_server
+}
+
+# upgrade_answer: shows that the session is still there.
+upgrade_answer() {
+  :
 }
 
 # upgrade_mark <ids, the primary's first>
 upgrade_mark() {
   [[ "$(current_phase)" == running && ! -e "$rejoin_file" ]] || fail "PostgreSQL does not run, or its data is not complete"
   durable_write "$upgrade_mark_file" "$*"$'\n'
+}
+
+readonly quiet_mark='# until the upgrade ends'
+
+# upgrade_quiet: on the primary. pg_upgrade refuses a logical slot whose database has a commit that is not confirmed.
+upgrade_quiet() {
+  printf '%s\n' "default_transaction_read_only = on $quiet_mark" "autovacuum = off $quiet_mark" >>"$configuration_dir/postgresql.conf"
+  local since="$EPOCHREALTIME"
+  signal_postmaster HUP
+  await_true "the reload" socket_says "$socket_dir" "pg_conf_load_time() >= to_timestamp($since)"
+}
+
+# allow_writes: for a server that has not stopped. A start makes the file again.
+allow_writes() {
+  grep -qs "$quiet_mark" "$configuration_dir/postgresql.conf" || return 0
+  sed -i "/$quiet_mark/d" "$configuration_dir/postgresql.conf"
+  signal_postmaster HUP
 }
 
 # upgrade_stop: does not wait. The standbys stop first, so that none is promoted, and the primary before its lease ends.

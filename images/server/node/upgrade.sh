@@ -83,8 +83,17 @@ set_upgrade_phase() {
   [[ "$(<"$phase_file")" == *"$1"* ]] || set_phase starting "$1" upgrading
 }
 
+# tidy_upgrade: periodically. The main loop does not notice a session that was killed while PostgreSQL runs.
+tidy_upgrade() {
+  [[ ! -e "$replaced_dir" ]] || rm -rf "$replaced_dir"
+  is_upgrade_marked && postgresql_runs && lock_upgrade 0 || return 0
+  (undo_unless_decided) &
+  unlock_upgrade
+}
+
 # undo_unless_decided: with the lock. No server commits before all standbys are ready, and none before the primary.
 undo_unless_decided() {
+  end_upgrade_processes # one of them may be about to make this server ready
   [[ -e "$upgrade_ready_file" ]] || is_upgrade_committed || undo_upgrade
 }
 
@@ -92,6 +101,7 @@ undo_unless_decided() {
 undo_upgrade() {
   local control="$volume_dir/$former_major/main/global/pg_control"
   end_upgrade_processes
+  allow_writes
   [[ -d "$upgrade_dir" ]] || return 0
   durable_remove "$upgrade_ready_file"
   if [[ -e "$control.old" && ! -e "$control" ]]; then

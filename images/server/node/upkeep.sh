@@ -12,6 +12,6 @@ run_upkeep() {
     update_wal_limits || true
     end_dead_clients || true
     remove_needless_copies || true
-    [[ ! -e "$replaced_dir" ]] || rm -rf "$replaced_dir" || true
+    tidy_upgrade || true
   done
 }

@@ -4,7 +4,7 @@ import { commandName } from '../../../base/commands.mjs';
 import { defaultBackupSettings, type BackupSettings } from '../../../cluster/settings/backup.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
-import { runningVersion } from '../../access/data-versions.js';
+import { hasNewerImage, readDataVersion, runningVersion } from '../../access/data-versions.js';
 import { recordSource, versionOfArchive } from '../../state/archive-source.js';
 import {
   archiveFor,
@@ -20,7 +20,7 @@ import {
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
-import type { Docker } from '../../access/docker.js';
+import { answeringObjects, type Docker } from '../../access/docker.js';
 import type { RecoverPlan } from '../recovery/recover-plan.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
@@ -174,7 +174,10 @@ export async function currentBackupLines(cluster: BackedUpCluster, docker: Docke
 
 async function archiveInUse({ prefix, nodes }: BackedUpCluster, docker: Docker): Promise<Archive | undefined> {
   const containers = nodes.map(({ container }) => container);
-  return knownArchive(prefix, (await pullArchives({ prefix, docker, containers })).silent);
+  const archive = knownArchive(prefix, (await pullArchives({ prefix, docker, containers })).silent);
+  if (archive === undefined || !hasNewerImage(await answeringObjects(prefix, docker))) return archive;
+  // after an upgrade there is none until sendBackupSettings() begins one
+  return versionOfArchive(archive) < ((await readDataVersion(prefix, docker)) ?? 0) ? undefined : archive;
 }
 
 function knownArchive(prefix: string, silent: readonly string[]): Archive | undefined {

@@ -12,7 +12,6 @@ import { hasNewerImage, newestOf, readDataVersions } from '../../access/data-ver
 import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { withLive, type Live } from '../../access/open.js';
 import { readServerRecords } from '../../access/server-records.js';
-import { serverVolumes } from '../../access/server-volumes.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { PlannedUpgrade } from '../../plan/upgrade.js';
@@ -43,7 +42,7 @@ export async function findVersionChange(
 ): Promise<VersionChange> {
   const declared = versionOfImage(cluster.server.image);
   if (declared === oldestVersion && !hasNewerImage(objects)) return same;
-  const servers = await readDataVersions(serverVolumes(cluster.prefix, objects, cluster.server.image), docker);
+  const servers = await readDataVersions(cluster.prefix, objects, docker, cluster.server.image);
   const decision = decide(servers);
   if (decision.kind === 'stop') return { ...same, refusals: [decision.reason] };
   const present = newestOf(servers) ?? declared;

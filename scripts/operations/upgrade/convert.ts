@@ -5,6 +5,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { defaultMaxUpgradePause, newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
 import { peerEndpoint } from '../../../cluster/topology.js';
 import { readDataVersion } from '../../access/data-versions.js';
+import { answeringObjects } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import { answeringServers, primaryOf } from '../../access/view.js';
@@ -18,7 +19,7 @@ import { withClientsHeld } from '../clients/hold-clients.js';
 import { initialClusterOf } from '../node-commands.js';
 import { UpgradeSession } from './session.js';
 import { settleUpgrade } from './settle.js';
-import { drainSlots } from './slots.js';
+import { findReaders, releaseReaders, type Readers } from './slots.js';
 
 type Cluster = Pick<HookCluster, 'prefix' | 'nodes' | 'maxUpgradePause'>;
 
@@ -44,7 +45,7 @@ export async function convertCluster(cluster: Cluster, live: Live, report: Repor
   const [first, ...others] = cluster.nodes.toSorted((one, other) => one.id - other.id);
   const primary = primaryOf(view);
   if (first === undefined || primary?.id !== first.id || primary.endpoint === undefined || !primary.postgres.accepting)
-    throw new UserError(`the primary has changed, so the upgrade has not begun; deploy again`);
+    throw new UserError('the primary has changed, so the upgrade has not begun; deploy again');
   const { endpoint, postgres } = primary;
   const open = ({ container }: typeof first) => new UpgradeSession(container, docker);
   const sessions = { primary: open(first), standbys: others.map(open) };
@@ -52,16 +53,18 @@ export async function convertCluster(cluster: Cluster, live: Live, report: Repor
   const closeAll = () => {
     for (const session of all) session.close();
   };
-  const convert = async () => {
+  const query = queryOf(live, endpoint);
+  const convert = async (readers: Readers) => {
     const ids = [first, ...others].map(({ id }) => id);
     await Promise.all(all.map(async (session) => session.take('mark', ...ids)));
+    await releaseReaders(readers, { query, clock: live.clock }, async () => sessions.primary.take('quiet'));
     await stopLevel(sessions, peerEndpoint(first), postgres.timeline);
     await commitConverted(sessions);
   };
   const pause = async () => {
-    await drainSlots(queryOf(live, endpoint), live.clock, { disconnects: true });
+    const readers = await findReaders(query);
     const limit = overrun * 1000 * Math.max(cluster.maxUpgradePause ?? 0, defaultMaxUpgradePause);
-    await within(limit, 'the conversion', convert()).catch(async (error: unknown) => {
+    await within(limit, 'the conversion', convert(readers)).catch(async (error: unknown) => {
       closeAll();
       await recover(messageOf(error), live, report);
     });
@@ -117,6 +120,8 @@ async function commitConverted({ primary, standbys }: Sessions): Promise<void> {
   await primary.take('archive');
   await primary.take('convert');
   const catalog = standbys.length === 0 ? '' : await primary.take('catalog');
+  // a standby that is ready cannot return by itself, so none becomes so if another is gone already
+  await Promise.all(standbys.map(async (standby) => standby.take('answer')));
   await Promise.all([primary.take('sync'), ...standbys.map(async (standby) => standby.link(catalog))]);
   await primary.take('commit');
   await Promise.all(standbys.map(async (standby) => standby.take('commit')));
@@ -125,7 +130,7 @@ async function commitConverted({ primary, standbys }: Sessions): Promise<void> {
 /** Returns if the upgrade was committed before the failure. @throws UserError otherwise */
 async function recover(cause: string, live: Live, report: Report): Promise<void> {
   const { prefix, docker } = live;
-  const settle = async () => settleUpgrade(prefix, await docker.objects(prefix), { docker, report });
+  const settle = async () => settleUpgrade(prefix, await answeringObjects(prefix, docker), { docker, report });
   await settle().catch((error: unknown) => {
     throw new UserError(
       `the upgrade was interrupted: ${cause}. The servers return to PostgreSQL ${oldestVersion} by themselves, unless ` +

@@ -23,14 +23,16 @@ export function decide(servers: readonly DataVersion[]): Decision {
   }
   const [primary, ...standbys] = ready[0]?.marked ?? [];
   if (primary === undefined) return { kind: 'nothing' };
+  const isOld = (id: number) => old.some((server) => server.id === id);
+  // the primary commits first, so none has if it has returned
+  if (isOld(primary)) return { kind: 'undo', servers: ready };
   const silent = servers.filter(({ problem }) => problem !== undefined);
   if (silent.length > 0) {
     const causes = silent.map(({ volume, problem = '' }) => `${volume}: ${problem}`).join('; ');
     return stop(`it may be committed in a volume that cannot be read (${causes}); fix that, then deploy again`);
   }
-  // the primary commits first, and no transaction of the new version is acknowledged without a standby
-  const isOld = (id: number) => old.some((server) => server.id === id);
-  if (isOld(primary) || standbys.every(isOld)) return { kind: 'undo', servers: ready };
+  // no transaction of the new version is acknowledged without a standby
+  if (standbys.every(isOld)) return { kind: 'undo', servers: ready };
   return stop(
     `the volumes of its primary and of a standby are gone, and may have had writes of PostgreSQL ${newestVersion}; bring one of them back. ` +
       'To give those writes up, run "pgraft-node upgrade undo" in each remaining server',

@@ -10,7 +10,7 @@ import { escapeIdentifier } from '../../access/sql.js';
 import { upgradeRecord, type UpgradeRecord, type UpgradeTask } from '../../access/upgrade-record.js';
 import { primaryOf } from '../../access/view.js';
 import { awaitPrimary } from '../../catalog/session.js';
-import { messageOf, UserError } from '../../lib/errors.js';
+import { codeOf, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { required } from '../../lib/shell.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
@@ -19,7 +19,6 @@ import { storePasswords } from '../backups/stored-passwords.js';
 import { settle } from '../deploy/settle.js';
 import { awaitSlotCopies } from '../leader/await-slots.js';
 import { listDatabases, listStaleIndexes, rebuildIndexes } from './indexes.js';
-import { recordLostSlots } from './slots.js';
 import { expectVerified } from './verified.js';
 
 interface FollowUp {
@@ -33,9 +32,16 @@ interface FollowUp {
 /** Milliseconds. */
 const longDeadline = 86_400_000;
 
+/** Clusters of older versions have the extension in schema public. */
+export const extensionPath = 'pg_catalog,public';
+
+/** SQLSTATEs of a lock, a deadlock, a shutdown and a lost connection: another try may succeed. */
+const passing = /^(55P03|40|57|08)/;
+
 const tasks: Readonly<Record<UpgradeTask, (work: FollowUp) => Promise<void>>> = {
-  slots,
+  settings,
   backup,
+  slots,
   pools,
   extensions,
   indexes,
@@ -69,11 +75,14 @@ export async function followUp(cluster: HookCluster, begun: UpgradeRecord, live:
     );
 }
 
+async function settings({ live, record }: FollowUp): Promise<void> {
+  const query = await awaitPrimary(live);
+  const text = 'select pgraft_set_config(key, $2) from pgraft_get_config() where key = $1 and value <> $2';
+  for (const values of Object.entries(record.settings)) await query(text, { values, searchPath: extensionPath });
+}
+
 /** Only the primary has the slots until the standbys have copied them. */
-async function slots({ live, report, record }: FollowUp): Promise<void> {
-  if (record.slots.length === 0) return;
-  const lost = await recordLostSlots(record.slots, await awaitPrimary(live));
-  if (lost.length > 0) report.note(`warning: the logical slots ${lost.join(', ')} were lost in the upgrade`);
+async function slots({ live, report }: FollowUp): Promise<void> {
   const view = await readExistingCluster(live);
   const standbys = view.nodes.filter((node) => node !== primaryOf(view));
   await report
@@ -103,7 +112,7 @@ async function pools({ live: { prefix, docker } }: FollowUp): Promise<void> {
     });
 }
 
-/** An extension works at its old version, so a failure is a warning. pgraft has a step of its own. */
+/** An extension works at its old version, so one that refuses its update is a warning. pgraft has a step of its own. */
 async function extensions({ live, report }: FollowUp): Promise<void> {
   const query = await awaitPrimary(live);
   const text = `select name, default_version as version from pg_available_extensions
@@ -113,7 +122,12 @@ async function extensions({ live, report }: FollowUp): Promise<void> {
       const update = `alter extension ${escapeIdentifier(name)} update`;
       const outcome = await query(update, { database, deadline: longDeadline }).then(
         () => `database ${database}: extension ${name} updated to ${version}`,
-        (error: unknown) => `warning: in database ${database}, ${update} has failed: ${messageOf(error)}`,
+        (error: unknown) => {
+          const problem = `in database ${database}, ${update} has failed: ${messageOf(error)}`;
+          const isRefusal = error instanceof Error && 'severity' in error && !passing.test(codeOf(error));
+          if (!isRefusal) throw new UserError(problem);
+          return `warning: ${problem}`;
+        },
       );
       report.note(outcome);
     }

@@ -12,7 +12,7 @@ const unicodeFunctions =
 
 /** What a user's function does with text is not known, so it counts too. */
 const staleIndexes = String.raw`
-  select current_database() as database, c.oid, c.oid::regclass::text as name
+  select current_database() as database, c.oid, c.oid::regclass::text as name, indisexclusion as excludes
     from pg_index i join pg_class c on c.oid = indexrelid
    where relkind = 'i' and indisvalid and relpersistence <> 't' and c.oid >= 16384 and (
      exists (select from pg_depend d join pg_extension e on e.oid = refobjid
@@ -41,8 +41,8 @@ export async function listStaleIndexes(query: Query): Promise<StaleIndex[]> {
   return indexes.sort((one, other) => describeIndex(one).localeCompare(describeIndex(other)));
 }
 
-export function describeIndex({ database, name }: Omit<StaleIndex, 'oid'>): string {
-  return `${name} (${database})`;
+export function describeIndex({ database, name, excludes }: Omit<StaleIndex, 'oid'>): string {
+  return `${name} (${database}${excludes ? '; its table is locked meanwhile' : ''})`;
 }
 
 /** Skips those that are rebuilt or dropped already. @throws UserError naming each that fails, after the others */
@@ -54,17 +54,23 @@ export async function rebuildIndexes(
   const failures: string[] = [];
   for (const database of (await listDatabases(query)).filter((name) => indexes.some((one) => one.database === name))) {
     const options = { database, deadline: rebuildDeadline, waitsForLocks: true };
-    const text = 'select oid::regclass::text as name from pg_class where oid = any ($1) order by 1';
+    const text =
+      'select indexrelid::regclass::text as name, indisexclusion as excludes from pg_index where indexrelid = any ($1) order by 1';
     const values = [indexes.filter((one) => one.database === database).map(({ oid }) => oid)];
     const dropLeftovers = async () => {
       for (const { name } of await query<{ name: string }>(leftovers, options))
         await query(`drop index concurrently ${name}`, options);
     };
     await dropLeftovers();
-    for (const { name } of await query<{ name: string }>(text, { database, values })) {
-      progress(describeIndex({ database, name }));
-      await query(`reindex index concurrently ${name}`, options).catch(async (error: unknown) => {
-        failures.push(`${describeIndex({ database, name })}: ${messageOf(error)}`);
+    for (const { name, excludes } of await query<Pick<StaleIndex, 'name' | 'excludes'>>(text, { database, values })) {
+      const described = describeIndex({ database, name, excludes });
+      progress(described);
+      // PostgreSQL cannot rebuild the index of an exclusion constraint concurrently
+      const rebuilding = excludes
+        ? query(`reindex index ${name}`, { ...options, waitsForLocks: false })
+        : query(`reindex index concurrently ${name}`, options);
+      await rebuilding.catch(async (error: unknown) => {
+        failures.push(`${described}: ${messageOf(error)}`);
         await dropLeftovers();
       });
     }

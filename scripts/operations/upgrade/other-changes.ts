@@ -16,7 +16,7 @@ export function declarationRefusals(
   if (applied?.version !== version)
     refusals.push(`pgraft-cluster ${version} has not deployed this cluster yet; ${first}`);
   else if (cluster.machines?.every(isActive) === false) refusals.push(`a machine is leaving or lost; ${first}`);
-  else if (besidesVersion(cluster) !== besidesVersion(applied.cluster))
+  else if ((cluster.dropDatabases ?? []).length > 0 || besidesVersion(cluster) !== besidesVersion(applied.cluster))
     refusals.push(`it changes more than postgresVersion; ${first}`);
   if (cluster.backup === undefined && cluster.upgradeWithoutBackup !== true)
     refusals.push('the cluster has no backups; set backup in a deploy before, or set upgradeWithoutBackup');

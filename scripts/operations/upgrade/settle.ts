@@ -1,6 +1,6 @@
 /** Finishes or undoes an upgrade that was interrupted. It needs no PostgreSQL and no running container. */
 import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
-import { hasNewerImage, readDataVersions, type DataVersion } from '../../access/data-versions.js';
+import { mayBeUpgraded, readDataVersions, type DataVersion } from '../../access/data-versions.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { inVolume, noImage, serverVolumes, type ServerVolume } from '../../access/server-volumes.js';
 import { UserError } from '../../lib/errors.js';
@@ -17,14 +17,14 @@ const rounds = 3;
 
 /** Call it under the cluster's lock. @throws UserError when it cannot be decided; no server was changed then */
 export async function settleUpgrade(prefix: string, objects: ClusterObjects, { docker, report }: Tools): Promise<void> {
-  if (!hasNewerImage(objects)) return;
+  if (!mayBeUpgraded(prefix, objects)) return;
   const volumes = serverVolumes(prefix, objects);
   const runIn = async (servers: readonly DataVersion[], command: string) => {
     const chosen = volumes.filter(({ id }) => servers.some((server) => server.id === id));
     await Promise.all(chosen.map(async (volume) => tell(volume, command, docker)));
   };
   for (let round = 0; round < rounds; round += 1) {
-    const decision = decide(await readDataVersions(volumes, docker));
+    const decision = decide(await readDataVersions(prefix, objects, docker));
     switch (decision.kind) {
       case 'nothing':
         return;

@@ -1,48 +1,63 @@
-/** Logical slots in an upgrade. pg_upgrade takes only those whose consumers have confirmed every change. */
-import type { UpgradeRecord } from '../../access/upgrade-record.js';
+/** Logical slots in an upgrade. pg_upgrade takes only those whose consumers have confirmed every commit. */
 import type { Query } from '../../catalog/session.js';
 import type { Clock } from '../../lib/clock.js';
+import { UserError } from '../../lib/errors.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 
 /** Milliseconds. It has to fit into a hold of the pool. */
 const deadline = 8_000;
 
 const logicalSlots = "pg_replication_slots where slot_type = 'logical' and not temporary";
+const consumers = "pg_stat_replication where usename <> 'pgraft_replication'";
 
-// a shutdown waits for every consumer that is connected
-const disconnect = "select pg_terminate_backend(pid) from pg_stat_replication where usename <> 'pgraft_replication'";
+// one that has begun just after the reload may not have taken it yet
+const endWriters = `
+  select pg_terminate_backend(pid, 2000) from pg_stat_activity
+   where pid <> pg_backend_pid() and backend_type in ('client backend', 'autovacuum worker')
+     and (backend_xid is not null or xact_start < pg_conf_load_time() + interval '50 ms')`;
 
-export async function listSlots(query: Query): Promise<UpgradeRecord['slots']> {
-  return query(`select slot_name as name, database from ${logicalSlots}`);
+export interface Readers {
+  readonly hasSlots: boolean;
+  readonly hasConsumers: boolean;
+}
+
+/** @throws UserError if a slot is recorded as lost, because the upgrade empties that record */
+export async function findReaders(query: Query): Promise<Readers> {
+  const [row] = await query<Readers & { hasRecord: boolean }>(
+    `select exists (select from ${logicalSlots}) as "hasSlots", exists (select from ${consumers}) as "hasConsumers",
+            to_regclass('pgraft_lost_slots') is not null as "hasRecord"`,
+  );
+  const [lost] =
+    row?.hasRecord === true ? await query<{ name: string }>('select slot_name as name from pgraft_lost_slots') : [];
+  if (lost === undefined) return { hasSlots: row?.hasSlots === true, hasConsumers: row?.hasConsumers === true };
+  throw new UserError(
+    `the logical slot ${lost.name} was lost, so the upgrade has not begun; acknowledge that, then deploy again`,
+  );
 }
 
 /** Waits until each consumer has confirmed what is written now. @throws UserError naming the slots */
-export async function drainSlots(query: Query, clock: Clock, { disconnects = false } = {}): Promise<void> {
-  const [now] = await query<{ lsn: string; slots: number; consumers: number }>(
-    `select pg_current_wal_flush_lsn() as lsn, (select count(*)::int from ${logicalSlots}) as slots,
-            (select count(*)::int from pg_stat_replication where usename <> 'pgraft_replication') as consumers`,
-  );
+export async function drainSlots(query: Query, clock: Clock): Promise<void> {
+  const [now] = await query<{ lsn: string }>('select pg_current_wal_flush_lsn() as lsn');
   const probe = async () => {
     const text = `select slot_name as name from ${logicalSlots} and (confirmed_flush_lsn >= $1) is not true`;
     const behind = await query<{ name: string }>(text, { values: [now?.lsn] });
     return behind.length === 0 ? found(true) : notYet(`${behind.map(({ name }) => name).join(', ')} is not drained`);
   };
   const fix = 'an upgrade keeps only drained slots: have each consumer confirm every few seconds, or drop its slot';
-  if (now?.slots !== 0) await waitUntil('the consumers of the logical slots', probe, { deadline, fix, clock });
-  if (disconnects && now?.consumers !== 0) await query(disconnect);
+  await waitUntil('the consumers of the logical slots', probe, { deadline, fix, clock });
 }
 
-/**
- * The upgrade has emptied the servers' own record of the slots, so they do not notice one that went before their first.
- *
- * @returns the names of those that are lost
- */
-export async function recordLostSlots(before: UpgradeRecord['slots'], query: Query): Promise<string[]> {
-  const present = await listSlots(query);
-  const lost = before.filter(({ name }) => !present.some((slot) => slot.name === name));
-  if (lost.length === 0) return [];
-  const [table] = await query<{ exists: boolean }>("select to_regclass('pgraft_lost_slots') is not null as exists");
-  const insert = "insert into pgraft_lost_slots values ($1, $2, 'not_synchronized') on conflict do nothing";
-  if (table?.exists === true) for (const { name, database } of lost) await query(insert, { values: [name, database] });
-  return lost.map(({ name }) => name);
+/** @param refuseWrites makes new transactions read-only */
+export async function releaseReaders(
+  { hasSlots, hasConsumers }: Readers,
+  { query, clock }: { readonly query: Query; readonly clock: Clock },
+  refuseWrites: () => Promise<unknown>,
+): Promise<void> {
+  if (hasSlots) {
+    await refuseWrites();
+    await query(endWriters);
+    await drainSlots(query, clock);
+  }
+  // a shutdown waits for every consumer that is connected
+  if (hasSlots || hasConsumers) await query(`select pg_terminate_backend(pid) from ${consumers}`);
 }

@@ -16,8 +16,7 @@ import { switchover } from '../leader/switchover.js';
 import type { Run } from '../reconcile/step.js';
 import { expectUpgradable } from './check.js';
 import { convertCluster } from './convert.js';
-import { followUp } from './follow-up.js';
-import { listSlots } from './slots.js';
+import { extensionPath, followUp } from './follow-up.js';
 import { expectVerified } from './verified.js';
 
 /** Only a deploy begins an upgrade, since only that is reviewed. `start` does what is left of one. */
@@ -52,8 +51,13 @@ async function upgrade(cluster: HookCluster, version: number, live: Live, report
 
 /** All that follows the checks. The server with the lowest id must be the primary. */
 export async function beginPause(cluster: HookCluster, version: number, live: Live, report: Report): Promise<void> {
-  const slots = await listSlots(await awaitPrimary(live));
-  await writeServerRecord(cluster.prefix, live.docker, upgradeRecord, { version, left: upgradeTasks, slots });
+  const query = await awaitPrimary(live);
+  const rows = await query<{ key: string; value: string }>(
+    "select key, value from pgraft_get_config() where key in ('cluster_name', 'failover_enabled')",
+    { searchPath: extensionPath },
+  );
+  const settings = Object.fromEntries(rows.map(({ key, value }) => [key, value]));
+  await writeServerRecord(cluster.prefix, live.docker, upgradeRecord, { version, left: upgradeTasks, settings });
   // the pause archives the rest
   if (cluster.backup !== undefined) await archiveNow(live, report);
   await convertCluster(cluster, live, report);
