@@ -44,6 +44,11 @@ export function buildArgumentsOf(settings: ImageSettings): Record<string, string
   };
 }
 
+/** Those arguments as options of `docker build`. */
+export function buildOptionsOf(buildArguments: Readonly<Record<string, string>>): string[] {
+  return Object.entries(buildArguments).flatMap(([name, value]) => ['--build-arg', `${name}=${value}`]);
+}
+
 /**
  * The tag for the current build context: `postgres-pgraft:<version>-<12 hex digits>`. Extra Debian packages or a
  * PostgreSQL release add `-<8 hex digits>`.

@@ -40,18 +40,22 @@ export const rehearsalNote = 'rehearsed';
 
 /** Parses the output of `pgbackrest info`. */
 export function readInfo(json: string): Backups {
-  const [stanza] = info.parse(JSON.parse(json));
+  return backupsOf(info.parse(JSON.parse(json)));
+}
+
+/** As readInfo(), with the major version of PostgreSQL; that is undefined for an empty archive. */
+export function readInfoAndVersion(json: string): Backups & { version: number | undefined } {
+  const stanzas = info.parse(JSON.parse(json));
+  return { ...backupsOf(stanzas), version: stanzas[0]?.db.at(-1)?.version };
+}
+
+function backupsOf([stanza]: z.infer<typeof info>): Backups {
   if (stanza === undefined) return { made: [], underWay: undefined };
   const { held, size, 'size-cplt': copied } = stanza.status.lock.backup;
   return {
     made: stanza.backup.map(toBackup),
     underWay: held ? { size: size ?? 0, copied: copied ?? 0 } : undefined,
   };
-}
-
-/** The major version of PostgreSQL in the output of `pgbackrest info`; undefined for an empty archive. */
-export function readVersion(json: string): number | undefined {
-  return info.parse(JSON.parse(json))[0]?.db.at(-1)?.version;
 }
 
 function toBackup({

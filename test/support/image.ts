@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { contentHash } from '../../cluster/content-hash.js';
 import {
   buildArgumentsOf,
+  buildOptionsOf,
   forkyImage,
   imageContext,
   imageTag,
@@ -47,7 +48,7 @@ export function ensureImageFor(settings: ImageSettings): string {
 export function buildOptions(settings: ImageSettings = { postgresVersion: major }): string[] {
   if (usesForky(settings.postgresVersion ?? defaultVersion) && !isBuilt(forkyImage))
     build(forkyImage, ['--tag', forkyImage, join(import.meta.dirname, 'postgres-18')], postgresBuildDeadline);
-  return Object.entries(buildArgumentsOf(settings)).flatMap(([name, value]) => ['--build-arg', `${name}=${value}`]);
+  return buildOptionsOf(buildArgumentsOf(settings));
 }
 
 /** Begins the build that ensureImage() waits for. If it fails, that one builds again and reports why. */

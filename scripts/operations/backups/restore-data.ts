@@ -7,7 +7,7 @@ import type { Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import { recoveryTargetLine, type RecoveryTarget } from './recovery-target.js';
 import type { Report } from '../../lib/report.js';
-import { readInfo, readVersion } from '../../status/backups.js';
+import { readInfoAndVersion } from '../../status/backups.js';
 import type { Backups } from '../../access/view-details.js';
 import { openDocker } from '../../access/docker.js';
 import { answeringEngines } from '../../access/engines.js';
@@ -142,8 +142,7 @@ export async function listArchive({
       end,
     },
   );
-  const json = output.join('\n');
-  return { ...readInfo(json), version: readVersion(json) };
+  return readInfoAndVersion(output.join('\n'));
 }
 
 export function restoredText({ bytes, lastCommit, slots }: RestoredData): string {

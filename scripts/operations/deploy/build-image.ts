@@ -1,6 +1,7 @@
 /** Builds the images with the docker command, copies them to the other machines, and reports progress. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import {
+  buildOptionsOf,
   companionContext,
   companionTag,
   imageContext,
@@ -43,7 +44,7 @@ const noInternet = /Failed to fetch|Temporary failure resolving|dial tcp/;
 
 /** Builds the server image unless it exists. @throws UserError with the end of the build output */
 export async function buildImage({ image, buildArguments }: HookCluster['server'], tools: BuildTools): Promise<void> {
-  const values = Object.entries(buildArguments).flatMap(([name, value]) => ['--build-arg', `${name}=${value}`]);
+  const values = buildOptionsOf(buildArguments);
   const latest = latestImage(versionOfImage(image));
   const wanted = { image, context: imageContext(programDirectory), options: ['--tag', latest, ...values] };
   const tag = async (engine: Engine) =>

@@ -4,9 +4,8 @@
  */
 import { hostname, userInfo } from 'node:os';
 import * as z from 'zod';
-import { latestImage } from '../../../cluster/image-tag.js';
-import { postgresVersions } from '../../../cluster/postgres-version.js';
 import { clusterLabel, nodeLabel } from '../../../cluster/topology.js';
+import { preferredOrLatest } from '../../access/server-volumes.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import type { Engine } from '../../access/engine.js';
 import { within } from '../../lib/clock.js';
@@ -81,9 +80,7 @@ export async function examine(prefix: string, engine: Engine): Promise<Place> {
 async function findImage(prefix: string, engine: Engine): Promise<string | undefined> {
   const filters = ['--filter', `label=${clusterLabel}=${prefix}`, '--filter', `label=${nodeLabel}`];
   const [[image] = []] = await engine.rows(['ps', '--all', ...filters, '--format', '{{.Image}}']);
-  if (image !== undefined) return image;
-  for (const latest of postgresVersions.map(latestImage)) if (await engine.hasImage(latest)) return latest;
-  return undefined;
+  return image ?? preferredOrLatest(engine);
 }
 
 function readHolder(label: string): Holder | undefined {
