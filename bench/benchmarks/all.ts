@@ -11,6 +11,7 @@ import { hostsDelay } from './hosts-delay.js';
 import { hostsOutage } from './hosts-outage.js';
 import { idle } from './idle.js';
 import { loads } from './loads.js';
+import { majorUpgrade } from './major-upgrade.js';
 import { outage } from './outage.js';
 import { patroni } from './patroni.js';
 import { pooler } from './pooler.js';
@@ -58,6 +59,7 @@ export const benchmarks: readonly Benchmark[] = [
   session,
   verify,
   rewind,
+  majorUpgrade,
   hostsOutage,
   hostsDelay,
   tls,

@@ -129,6 +129,11 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'power-cuts': campaign('--mix power --backups'),
   'five-hosts': campaign('--mix hosts --servers 5'),
   'postgres-18': { version: 18, long: ['cluster/postgres-18', ...inside('extension/node', 'regression versions')] },
+  'major-upgrade': {
+    version: 18,
+    long: [...inside('cluster/major-upgrade', 'deploy refusals'), 'hosts/major-upgrade'],
+  },
+  'major-upgrade-faults': { version: 18, long: ['cluster/major-upgrade/faults'] },
   'servers-18': {
     version: 18,
     deeper: [

@@ -18,10 +18,8 @@ afterEach(() => {
   serverOf(17).dispose();
 });
 
-it.each([
-  [17, 18],
-  [18, 17],
-])('the data of %i fails the trial of %i, is refused by its server, and stays whole', async (own, other) => {
+it('the data of 18 fails the trial of 17, is refused by its server, and stays whole', async () => {
+  const [own, other] = [18, 17];
   const [server, stranger] = [serverOf(own), serverOf(other)];
   await formAlone(server);
   server.sql('create table kept as select generate_series(1, 100) as id');
@@ -43,6 +41,15 @@ it.each([
   server.create();
   await awaitWritable(server);
   expect(server.sql('select count(*) from kept')).toBe('100');
+});
+
+it('the image of 18 runs the data of 17 as 17', async () => {
+  const [before, after] = [serverOf(17), serverOf(18)];
+  await formAlone(before);
+  before.removeContainer();
+  after.create();
+  await awaitWritable(after);
+  expect(after.sql('show server_version')).toMatch(/^17\./);
 });
 
 it("the build of 18 fails if the PostgreSQL project's repository cannot be reached", async () => {

@@ -15,9 +15,9 @@ describe('postgresVersion', () => {
     expect(() => settings({ postgresVersion })).toThrow(/postgresVersion = .* from 17 to 18/);
   });
 
-  it('takes only a release of its own', () => {
+  it('takes only a release that its image has', () => {
     expect(settings({ postgresVersion: 18, postgresRelease: '18.7-1.pgdg13+1' }).postgresVersion).toBe(18);
-    expect(() => settings({ postgresVersion: 18, postgresRelease: '17.12' })).toThrow('no release of PostgreSQL 18');
+    expect(settings({ postgresVersion: 18, postgresRelease: '17.12' }).postgresRelease).toBe('17.12');
     expect(() => settings({ postgresRelease: '18.7' })).toThrow('no release of PostgreSQL 17');
   });
 
