@@ -5,7 +5,7 @@ export const oldestVersion = 17;
 
 export const newestVersion = 18;
 
-export const defaultVersion = oldestVersion;
+export const defaultVersion = 17;
 
 export const postgresVersions: readonly number[] = [oldestVersion, newestVersion];
 

@@ -29,9 +29,10 @@ interface Sessions {
 }
 
 /** Milliseconds. */
-const deadlines = { prepare: 180_000, checkpoint: 600_000, query: 2_000, writable: 60_000 };
+const deadlines = { prepare: 600_000, checkpoint: 600_000, query: 2_000, writable: 60_000 };
 /** The pause is given up at this multiple of the longest that may be expected. */
 const overrun = 2;
+const wayOn = `fix that and deploy again, or set postgresVersion back to ${oldestVersion}`;
 
 /**
  * The server with the lowest id must be the primary, because a new Raft group promotes that one.
@@ -72,10 +73,14 @@ export async function convertCluster(cluster: Cluster, live: Live, report: Repor
   };
   try {
     await report.step(`the servers are prepared for PostgreSQL ${newestVersion}`, async () => {
-      await within(deadlines.prepare, 'the preparation', prepare(sessions, cluster));
-      // what is written now need not be written in the pause; the standbys' restartpoints follow the primary's checkpoint
-      for (const server of answeringServers(view))
-        await queryOf(live, server.endpoint)('checkpoint', { deadline: deadlines.checkpoint });
+      try {
+        await within(deadlines.prepare, 'the preparation', prepare(sessions, cluster));
+        // what is written now need not be written in the pause; the standbys' restartpoints follow the primary's checkpoint
+        for (const server of answeringServers(view))
+          await queryOf(live, server.endpoint)('checkpoint', { deadline: deadlines.checkpoint });
+      } catch (error) {
+        throw new UserError(`the upgrade has not begun: ${messageOf(error)}; ${wayOn}`);
+      }
     });
     await withClientsHeld(live, { primary, objects, report, withReads: true }, async () =>
       report.step(`clients wait until PostgreSQL ${newestVersion} accepts writes`, pause),
@@ -139,8 +144,7 @@ async function recover(cause: string, live: Live, report: Report): Promise<void>
   });
   if ((await readDataVersion(prefix, docker)) !== newestVersion)
     throw new UserError(
-      `the upgrade is undone, and the cluster keeps PostgreSQL ${oldestVersion} with all its data: ${cause}; ` +
-        `fix that and deploy again, or set postgresVersion back to ${oldestVersion}`,
+      `the upgrade is undone, and the cluster keeps PostgreSQL ${oldestVersion} with all its data: ${cause}; ${wayOn}`,
     );
   report.note(`warning: the upgrade was committed before this failure: ${cause}`);
 }

@@ -16,6 +16,11 @@ const endWriters = `
    where pid <> pg_backend_pid() and backend_type in ('client backend', 'autovacuum worker')
      and (backend_xid is not null or xact_start < pg_conf_load_time() + interval '50 ms')`;
 
+interface Tools {
+  readonly query: Query;
+  readonly clock: Clock;
+}
+
 export interface Readers {
   readonly hasSlots: boolean;
   readonly hasConsumers: boolean;
@@ -35,28 +40,52 @@ export async function findReaders(query: Query): Promise<Readers> {
   );
 }
 
+interface Moment {
+  readonly lsn: string;
+  /** It changes with every transaction that writes. */
+  readonly snapshot: string;
+}
+
+async function now(query: Query): Promise<Moment> {
+  const [row] = await query<Moment>(
+    'select pg_current_wal_flush_lsn() as lsn, pg_current_snapshot()::text as snapshot',
+  );
+  if (row === undefined) throw new Error('the primary has not told its position');
+  return row;
+}
+
 /** Waits until each consumer has confirmed what is written now. @throws UserError naming the slots */
 export async function drainSlots(query: Query, clock: Clock): Promise<void> {
-  const [now] = await query<{ lsn: string }>('select pg_current_wal_flush_lsn() as lsn');
+  await awaitConfirmation((await now(query)).lsn, 'true', { query, clock, deadline });
+}
+
+/** @param which a condition on pg_replication_slots */
+async function awaitConfirmation(lsn: string, which: string, { query, ...waiting }: Tools & { deadline: number }) {
   const probe = async () => {
-    const text = `select slot_name as name from ${logicalSlots} and (confirmed_flush_lsn >= $1) is not true`;
-    const behind = await query<{ name: string }>(text, { values: [now?.lsn] });
+    const text = `select slot_name as name from ${logicalSlots} and ${which} and (confirmed_flush_lsn >= $1) is not true`;
+    const behind = await query<{ name: string }>(text, { values: [lsn] });
     return behind.length === 0 ? found(true) : notYet(`${behind.map(({ name }) => name).join(', ')} is not drained`);
   };
   const fix = 'an upgrade keeps only drained slots: have each consumer confirm every few seconds, or drop its slot';
-  await waitUntil('the consumers of the logical slots', probe, { deadline, fix, clock });
+  await waitUntil('the consumers of the logical slots', probe, { ...waiting, fix });
 }
 
 /** @param refuseWrites makes new transactions read-only */
 export async function releaseReaders(
   { hasSlots, hasConsumers }: Readers,
-  { query, clock }: { readonly query: Query; readonly clock: Clock },
+  { query, clock }: Tools,
   refuseWrites: () => Promise<unknown>,
 ): Promise<void> {
   if (hasSlots) {
+    const until = clock.now() + deadline;
+    const rest = () => ({ query, clock, deadline: Math.max(until - clock.now(), deadline / 2) });
+    const before = await now(query);
+    // a consumer that polls may connect with target_session_attrs=read-write, which a read-only server does not satisfy
+    await awaitConfirmation(before.lsn, 'not exists (select from pg_stat_replication where pid = active_pid)', rest());
     await refuseWrites();
     await query(endWriters);
-    await drainSlots(query, clock);
+    const after = await now(query);
+    await awaitConfirmation((after.snapshot === before.snapshot ? before : after).lsn, 'true', rest());
   }
   // a shutdown waits for every consumer that is connected
   if (hasSlots || hasConsumers) await query(`select pg_terminate_backend(pid) from ${consumers}`);

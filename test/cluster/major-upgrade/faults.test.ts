@@ -7,7 +7,7 @@ import { depth } from '../../support/depth.js';
 import { eventually } from '../../support/eventually.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { seed } from '../../support/seed.js';
-import { docker } from '../../support/shell.js';
+import { docker, mustRun } from '../../support/shell.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { findDuplicated, findLost, rangesQuery } from '../../support/write-record.js';
 import { OwnDisks } from './own-disks.js';
@@ -51,7 +51,7 @@ let load: WriteLoad;
 let isReusable = false;
 
 beforeAll(async () => {
-  cluster = await RolledCluster.open({});
+  cluster = await RolledCluster.open({ logicalReplication: true });
   await cluster.roll();
   await cluster.save();
   disks = new OwnDisks(cluster);
@@ -123,7 +123,7 @@ async function expectWhole(version: number): Promise<void> {
   isReusable = version === 17;
 }
 
-async function pauseAt({ hold: [point, ...held] = [''] }: Step): Promise<Running> {
+async function pauseAt({ hold: [point, ...held] = [''] }: Pick<Step, 'hold'>): Promise<Running> {
   for (const name of held) cluster.control(name, 'stop-at', point);
   const deploy = cluster.pause('follow-up');
   const isRestoring = () => {
@@ -193,7 +193,7 @@ describe('a standby that lags', () => {
   /** The other standby stops later, so that commits are acknowledged which this one lacks. */
   async function pauseWithLag() {
     cluster.control('replica2', 'lags');
-    const deploy = await pauseAt({ name: '', hold: ['before-stop', 'replica1'], stage: 'undone' });
+    const deploy = await pauseAt({ hold: ['before-stop', 'replica1'] });
     await writesGoOn();
     cluster.control('replica1', 'stop-at');
     return deploy;
@@ -220,5 +220,51 @@ describe('a standby that lags', () => {
     const wrong = async () =>
       wrongRows('replica2').catch((error: unknown) => (/does not exist|could not read/.test(String(error)) ? 1 : -1));
     expect(await eventually('replica2 to answer', wrong, (count) => count >= 0, 60_000)).toBeGreaterThan(0);
+  });
+});
+
+describe("the first server's volume is lost", () => {
+  async function loseAt(hold: NonNullable<Step['hold']>): Promise<void> {
+    const deploy = await pauseAt({ hold });
+    if (hold[0] === 'forming') {
+      const isCommitted = () => servers.every((name) => existsSync(cluster.pathOn(name, '18/main')));
+      await cluster.reaches(deploy, isCommitted);
+    }
+    deploy.kill();
+    await deploy.ended;
+    await docker('kill', cluster.project.container('primary'));
+    await mustRun('find', [cluster.pathOn('primary'), '-mindepth', '1', '-delete']);
+    cluster.release();
+    await docker('start', cluster.project.container('primary'));
+  }
+
+  it('before its promotion: the last resort has every row, and names the slot as lost', async () => {
+    const { project } = cluster;
+    await project.sqlAtPrimary("select pg_create_logical_replication_slot('cdc', 'pgoutput', failover => true)", 'app');
+    let isLost = false;
+    const losing = loseAt(['forming', 'primary']).finally(() => (isLost = true));
+    const advance = "select pg_replication_slot_advance('cdc', pg_current_wal_lsn())";
+    const consume = async () =>
+      project
+        .sql('primary', advance, 'app')
+        .catch(String)
+        .then(() => isLost);
+    await Promise.all([losing, eventually('the loss', consume, Boolean, deployDeadline)]);
+    await must('recover', 'replica1');
+    const acknowledge = async () =>
+      project.sqlAtPrimary('delete from pgraft_lost_slots returning slot_name').catch(String);
+    await eventually('the record of the slot', acknowledge, (said) => said.startsWith('cdc'), 60_000);
+    await project.mustStart({}, { deadline: deployDeadline });
+    await expectWhole(18);
+  });
+
+  // last, because it replaces the containers
+  it('while the standbys are ready: the reverted line brings 17 back', async () => {
+    const { project } = cluster;
+    await loseAt(['link', 'replica1', 'replica2']);
+    project.configure(project.context);
+    const { output } = await project.mustStart({}, { deadline: deployDeadline });
+    expect(output).toContain('upgrade is undone');
+    await expectWhole(17);
   });
 });

@@ -23,8 +23,8 @@ clear_option() {
 # stop_at <point>: waits while the file stop-at in the volume names it.
 stop_at() {
   local control="$volume_dir/for-tests"
+  [[ "$(read_line "$control/stop-at")" != "$1" ]] || : >"$control/reached"
   while [[ "$(read_line "$control/stop-at")" == "$1" ]]; do
-    : >"$control/reached"
     tick
   done
 }

@@ -52,6 +52,15 @@ it('the image of 18 runs the data of 17 as 17', async () => {
   expect(after.sql('show server_version')).toMatch(/^17\./);
 });
 
+it('installs a package for both versions, and fails for one that 18 lacks', () => {
+  const image = ensureImageFor({ postgresVersion: 18, packages: ['less', 'postgresql-client-18'] });
+  const installed = docker(['run', '--rm', '--entrypoint', 'apt-mark', image, 'showmanual']).split('\n');
+  expect(installed).toEqual(expect.arrayContaining(['less', 'postgresql-client-17', 'postgresql-client-18']));
+  expect(() => ensureImageFor({ postgresVersion: 18, packages: ['postgresql-17-pgvector'] })).toThrow(
+    'The packages cannot be installed: postgresql-18-pgvector',
+  );
+}, 600_000);
+
 it("the build of 18 fails if the PostgreSQL project's repository cannot be reached", async () => {
   const options = ['--force-rm', '--target', 'base', '--add-host', 'apt.postgresql.org:127.0.0.1'];
   const build = ['build', '--no-cache', ...options, '--build-arg', 'PG_MAJOR=18', imageContext(projectDirectory)];
