@@ -84,7 +84,9 @@ async function settings({ live, record }: FollowUp): Promise<void> {
 /** Only the primary has the slots until the standbys have copied them. */
 async function slots({ live, report }: FollowUp): Promise<void> {
   const view = await readExistingCluster(live);
-  const standbys = view.nodes.filter((node) => node !== primaryOf(view));
+  const primary = primaryOf(view);
+  if (primary?.postgres.accepting === true && primary.postgres.logicalReplication !== true) return;
+  const standbys = view.nodes.filter((node) => node !== primary);
   await report
     .step('the standbys have copies of the logical slots', async (progress) => {
       for (const standby of standbys) await awaitSlotCopies(live, view, [standby], progress);

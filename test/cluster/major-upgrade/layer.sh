@@ -43,5 +43,14 @@ wrap commit_upgrade : 'stop_at commit'
 wrap keep_added_files : 'stop_at forming'
 wrap command_backup_settings 'stop_at follow-up' :
 
-# This standby streams, and replays no commit.
-[[ ! -e "$volume_dir/for-tests/lags" ]] || wrap bare_conf : 'setting recovery_min_apply_delay 1h'
+# stream_late <host>: streams, and replays no further commit. A delay from the start would keep it from streaming.
+stream_late() {
+  await_true "the end of the local WAL" socket_says "$upgrade_work_dir" \
+    "EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryRetrieveRetryInterval')"
+  sed -i -e "s|/nonexistent-primary|$1|" -e "\$a recovery_min_apply_delay = '1h'" "$upgrade_work_dir/bare.conf"
+  kill -HUP "$(<"$upgrade_work_dir/pid")"
+}
+
+# shellcheck disable=SC2016
+[[ ! -e "$volume_dir/for-tests/lags" ]] ||
+  wrap upgrade_follow 'local host="$1"; set -- /nonexistent-primary "${@:2}"' 'stream_late "$host"'
