@@ -20,8 +20,14 @@ it.each(['main', 'main.copy', 'main.restored'])('is refused and counts as data, 
   expect(node.has(`${volume}/cluster/request`)).toBe(false);
 });
 
-it("is not refused beside the server's own data", () => {
+it("is refused beside the server's own data too, which may share its files", () => {
   node.wholeNode();
   node.write(`${volume}/18/main/PG_VERSION`, '18\n');
+  expect(node.call('refusal').stdout).toContain('data of PostgreSQL 18');
+});
+
+it('is not refused for an upgrade that is only prepared', () => {
+  node.wholeNode();
+  node.write(`${volume}/18/upgrade/main/PG_VERSION`, '18\n');
   expect(node.call('refusal')).toMatchObject({ status: 0, stdout: '' });
 });
