@@ -82,7 +82,7 @@ export interface PgraftSettings {
    */
   readonly postgresVersion?: number | undefined;
   /**
-   * Seconds. A major upgrade is refused if its rehearsal lets a longer pause be expected.
+   * The longest pause in seconds that the rehearsal of a major upgrade may show; 60 unless set.
    * @default - 60
    */
   readonly maxUpgradePause?: number | undefined;

@@ -185,7 +185,7 @@ const entries = {
     variable: 'PGRAFT_MAX_UPGRADE_PAUSE',
     schema: wholeNumber(1, 86_400, 'a time in seconds').optional(),
     form: asNumber,
-    description: 'Seconds. A major upgrade is refused if its rehearsal lets a longer pause be expected',
+    description: `The longest pause in seconds that the rehearsal of a major upgrade may show; ${defaultMaxUpgradePause} unless set`,
     propDefault: String(defaultMaxUpgradePause),
     see: '../guide/postgres-versions.md',
   },

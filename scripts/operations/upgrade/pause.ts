@@ -9,7 +9,7 @@ import { UserError } from '../../lib/errors.js';
 import { required } from '../../lib/shell.js';
 import { listDatabases } from './indexes.js';
 
-/** Seconds, fitted to docs/reference/performance.md. `stopAndStart` is what a rehearsal lacks. */
+/** Seconds on two cores; `npm run bench -- major-upgrade` shows the estimate beside the pause. `stopAndStart` is what a rehearsal lacks. */
 const costs = { stopAndStart: 5, conversion: 2, database: 0.7, relation: 0.002, largeObject: 0.0002 };
 
 /** Milliseconds. */
