@@ -105,7 +105,7 @@ async function backup({ cluster, live, report }: FollowUp): Promise<void> {
     await makeBackup(live, { full: true, report });
 }
 
-/** PgBouncer tells new clients the server_version of its first connection, until it is told to reconnect. */
+/** PgBouncer tells new clients the server_version of its first connection, until a RECONNECT. */
 async function pools({ live: { prefix, docker } }: FollowUp): Promise<void> {
   const { poolers = [] } = await docker.objects(prefix);
   for (const { container } of poolers)

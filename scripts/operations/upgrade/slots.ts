@@ -50,7 +50,7 @@ async function now(query: Query): Promise<Moment> {
   const [row] = await query<Moment>(
     'select pg_current_wal_flush_lsn() as lsn, pg_current_snapshot()::text as snapshot',
   );
-  if (row === undefined) throw new Error('the primary has not told its position');
+  if (row === undefined) throw new Error('the primary has not reported its position');
   return row;
 }
 
