@@ -8,6 +8,8 @@ import { challengeSize, converse, helloSize, proofSize } from './raft-client.js'
 import { ServerGroup, type Server } from './server-group.js';
 
 const relayScript = fileURLToPath(new URL('relay.pl', import.meta.url));
+/** Not the port of the server behind it: a server that is called first dials the caller's IP address at the advertised port. */
+const relayPort = '7102';
 
 let group: ServerGroup;
 let relay: string;
@@ -15,8 +17,8 @@ let listener: Server;
 
 /** A group of two. The second server's address is a relay that records what the first one sends. */
 beforeAll(async () => {
-  group = await ServerGroup.create(['primary', 'replica1'], (place, { id, raftPort }) =>
-    id === 2 ? ['--env', `PGRAFT_ADVERTISE_ADDRESS=${place.prefix}-relay:${raftPort}`] : [],
+  group = await ServerGroup.create(['primary', 'replica1'], (place, { id }) =>
+    id === 2 ? ['--env', `PGRAFT_ADVERTISE_ADDRESS=${place.prefix}-relay:${relayPort}`] : [],
   );
   listener = group.servers[1] as Server;
   relay = `${group.place.prefix}-relay`;
@@ -29,8 +31,8 @@ beforeAll(async () => {
     readFileSync(relayScript, 'utf8'),
   );
   const port = String(listener.raftPort);
-  docker(['exec', '--detach', relay, 'perl', '/tmp/relay.pl', port, listener.hostname, port, '/tmp/kept']);
-  const initial_cluster = `${group.primary.member},replica1=${relay}:${port}`;
+  docker(['exec', '--detach', relay, 'perl', '/tmp/relay.pl', relayPort, listener.hostname, port, '/tmp/kept']);
+  const initial_cluster = `${group.primary.member},replica1=${relay}:${relayPort}`;
   for (const server of group.servers) {
     server.configure({ initial_cluster, formation_token: 'once' });
     server.exec(['pgraft-node', 'initialize']);
