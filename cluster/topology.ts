@@ -104,7 +104,7 @@ export interface ClusterTopology {
   /** Network alias that all nodes share, for clients only. */
   readonly alias: string;
   readonly bindAddress: string;
-  /** With `hosts`, those of the active machines. */
+  /** By rising id. With `hosts`, those of the active machines. */
   readonly nodes: readonly NodeSpec[];
   /** In all states. @default - all servers run on the local engine */
   readonly machines?: readonly Machine[] | undefined;

@@ -4,10 +4,9 @@ import { versionOfImage } from '../../cluster/image-tag.js';
 import { newestVersion, oldestVersion } from '../../cluster/postgres-version.js';
 import { volumeName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
-import { UnreachableError } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
 import { volumeDirectory } from './server-facts.js';
-import { inVolume, noImage, serverVolumes, type ServerVolume } from './server-volumes.js';
+import { attempt, inVolume, serverVolumes, type ServerVolume } from './server-volumes.js';
 
 export interface DataVersion extends Pick<ServerVolume, 'id' | 'volume'> {
   /** Undefined if it has no data, or cannot be read. */
@@ -47,11 +46,8 @@ export async function readDataVersions(
 
 async function readOne(server: ServerVolume, docker: Docker): Promise<DataVersion> {
   const { id, volume } = server;
-  const outcome = await inVolume(server, ['-c', script], 'ro', docker).catch((error: unknown) => {
-    if (error instanceof UnreachableError) return { ok: false, stdout: '', problem: error.message };
-    throw error;
-  });
-  if (outcome?.ok !== true) return { id, volume, version: undefined, problem: outcome?.problem ?? noImage };
+  const outcome = await attempt(inVolume(server, ['-c', script], 'ro', docker));
+  if (!outcome.ok) return { id, volume, version: undefined, problem: outcome.problem };
   const lines = outcome.stdout.split('\n');
   if (lines.includes('new')) return { id, volume, version: newestVersion };
   const marked = /^marked (.*)/m.exec(outcome.stdout)?.[1]?.split(' ').map(Number);

@@ -10,10 +10,10 @@ import * as z from 'zod';
 import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
 import { UserError } from '../lib/errors.js';
-import { UnreachableError, type DockerOutcome } from './docker-errors.js';
+import type { DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type Docker } from './docker.js';
 import { volumeDirectory } from './server-facts.js';
-import { inContainer, inVolume, noImage, serverVolumes, type ServerVolume } from './server-volumes.js';
+import { attempt, inContainer, inVolume, serverVolumes, type ServerVolume } from './server-volumes.js';
 
 /** Outside the data directory, so that a clone or a rewind keeps it. */
 const directory = `${volumeDirectory}/cluster/records`;
@@ -182,17 +182,6 @@ async function read(
   if (!outcome.ok) return { ...server, problem: outcome.problem, ...(outcome.failure && { failure: outcome.failure }) };
   const lines = outcome.stdout.split('\n');
   return { ...server, copies: lines.flatMap(parseCopy), isConfigured: lines.includes(configured) };
-}
-
-/** A machine that dies after the listing is one server less, like one that was silent before. */
-async function attempt(command: Promise<DockerOutcome | undefined>): Promise<DockerOutcome> {
-  const notRun = { ok: false, stdout: '', failure: 'unanswered' } as const;
-  try {
-    return (await command) ?? { ...notRun, problem: noImage };
-  } catch (error) {
-    if (error instanceof UnreachableError) return { ...notRun, problem: error.message };
-    throw error;
-  }
 }
 
 /** A damaged copy counts as missing, so that the next write or spread replaces it. */

@@ -2,7 +2,7 @@
 import { latestImage } from '../../cluster/image-tag.js';
 import { postgresVersions } from '../../cluster/postgres-version.js';
 import { maximumNodes, volumeName } from '../../cluster/topology.js';
-import type { DockerOutcome } from './docker-errors.js';
+import { UnreachableError, type DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
 import type { Engine } from './engine.js';
 import { volumeDirectory } from './server-facts.js';
@@ -67,6 +67,17 @@ export async function inVolume(
   const image = await imageOn(engine, server.images);
   if (image === undefined) return own;
   return engine.runContainer({ image, entrypoint: 'sh', command, volumes }, { deadline: deadlines.temporary, input });
+}
+
+/** A machine that dies after the listing is one server less, like one that was silent before. */
+export async function attempt(command: Promise<DockerOutcome | undefined>): Promise<DockerOutcome> {
+  const notRun = { ok: false, stdout: '', failure: 'unanswered' } as const;
+  try {
+    return (await command) ?? { ...notRun, problem: noImage };
+  } catch (error) {
+    if (error instanceof UnreachableError) return { ...notRun, problem: error.message };
+    throw error;
+  }
 }
 
 /** Any image of the servers has a shell. One that was loaded or pulled lacks the tag of the latest. */

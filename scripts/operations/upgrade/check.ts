@@ -2,12 +2,7 @@
 import { programVersion } from '../../../base/version.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
-import {
-  defaultMaxUpgradePause,
-  downgradeText,
-  newestVersion,
-  oldestVersion,
-} from '../../../cluster/postgres-version.js';
+import { downgradeText, newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
 import { hasNewerImage, newestOf, readDataVersions } from '../../access/data-versions.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { withLive, type Live } from '../../access/open.js';
@@ -21,7 +16,7 @@ import { describeIndex, listStaleIndexes } from './indexes.js';
 import { findLibraryRefusals } from './libraries.js';
 import { findUpgradeObstacles } from './obstacles.js';
 import { declarationRefusals } from './other-changes.js';
-import { estimatePause, rehearsePause } from './pause.js';
+import { estimatePause, maxPauseOf, rehearsePause } from './pause.js';
 
 export interface VersionChange {
   /** What no image and no rehearsal can change. */
@@ -59,12 +54,12 @@ export async function previewUpgrade(
   { objects, isBuilt }: { readonly objects: ClusterObjects; readonly isBuilt: boolean },
 ): Promise<{ refusals: string[]; upgrade: PlannedUpgrade }> {
   return withLive(cluster, async (live) => {
-    const { refusals, query } = await findUpgradeObstacles(cluster, live);
+    const { refusals, primary } = await findUpgradeObstacles(cluster, live);
     // once the roll has begun, the deploy repairs the servers before it applies the rules
-    if (query === undefined) return { refusals: hasNewerImage(objects) ? [] : refusals.map(ofUpgrade), upgrade: {} };
+    if (primary === undefined) return { refusals: hasNewerImage(objects) ? [] : refusals.map(ofUpgrade), upgrade: {} };
     if (isBuilt) refusals.push(...(await librariesOf(cluster, live.docker)));
-    const indexes = (await listStaleIndexes(query)).map(describeIndex);
-    const upgrade = { pause: await estimatePause(query), indexes, maxPause: maxPauseOf(cluster) };
+    const indexes = (await listStaleIndexes(primary.query)).map(describeIndex);
+    const upgrade = { pause: await estimatePause(primary.query), indexes, maxPause: maxPauseOf(cluster) };
     return { refusals: refusals.map(ofUpgrade), upgrade };
   }).catch((error: unknown) => {
     throw new UserError(`the upgrade could not be checked: ${messageOf(error)}`);
@@ -74,14 +69,14 @@ export async function previewUpgrade(
 /** Needs the image, and changes nothing. @throws UserError with every cause */
 export async function expectUpgradable(cluster: HookCluster, live: Live, report: Report): Promise<void> {
   try {
-    const query = await report.step('nothing stands in the way of the upgrade', async () => {
+    const primary = await report.step('nothing stands in the way of the upgrade', async () => {
       const found = await findUpgradeObstacles(cluster, live);
-      const refusals = [...found.refusals, ...(found.query ? await librariesOf(cluster, live.docker) : [])];
-      if (found.query === undefined || refusals.length > 0) throw new UserError(refusals.join('\n       '));
-      return found.query;
+      const refusals = [...found.refusals, ...(found.primary ? await librariesOf(cluster, live.docker) : [])];
+      if (found.primary === undefined || refusals.length > 0) throw new UserError(refusals.join('\n       '));
+      return found.primary;
     });
     const pause = await report.step('the upgrade is rehearsed on a copy of the schema', async () =>
-      rehearsePause(cluster, query, live.docker),
+      rehearsePause(cluster, primary, live.docker),
     );
     if (pause > maxPauseOf(cluster))
       throw new UserError(
@@ -95,10 +90,6 @@ export async function expectUpgradable(cluster: HookCluster, live: Live, report:
 
 async function librariesOf({ server, nodes }: HookCluster, docker: Docker): Promise<string[]> {
   return findLibraryRefusals(server.image, nodes[0]?.container ?? '', docker);
-}
-
-function maxPauseOf({ maxUpgradePause = defaultMaxUpgradePause }: HookCluster): number {
-  return maxUpgradePause;
 }
 
 function ofUpgrade(cause: string): string {

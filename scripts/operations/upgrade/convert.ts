@@ -17,6 +17,7 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { generateRaftKey, randomPassword } from '../../state/secrets.js';
 import { withClientsHeld } from '../clients/hold-clients.js';
 import { initialClusterOf } from '../node-commands.js';
+import { maxPauseOf } from './pause.js';
 import { UpgradeSession } from './session.js';
 import { settleUpgrade } from './settle.js';
 import { findReaders, releaseReaders, type Readers } from './slots.js';
@@ -43,7 +44,7 @@ export async function convertCluster(cluster: Cluster, live: Live, report: Repor
   const { docker } = live;
   const objects = await docker.objects(cluster.prefix);
   const view = await readExistingCluster(live, { objects });
-  const [first, ...others] = cluster.nodes.toSorted((one, other) => one.id - other.id);
+  const [first, ...others] = cluster.nodes;
   const primary = primaryOf(view);
   if (first === undefined || primary?.id !== first.id || primary.endpoint === undefined || !primary.postgres.accepting)
     throw new UserError('the primary has changed, so the upgrade has not begun; deploy again');
@@ -64,7 +65,7 @@ export async function convertCluster(cluster: Cluster, live: Live, report: Repor
   };
   const pause = async () => {
     const readers = await findReaders(query);
-    const limit = overrun * 1000 * Math.max(cluster.maxUpgradePause ?? 0, defaultMaxUpgradePause);
+    const limit = overrun * 1000 * Math.max(maxPauseOf(cluster), defaultMaxUpgradePause);
     await within(limit, 'the conversion', convert(readers)).catch(async (error: unknown) => {
       closeAll();
       await recover(messageOf(error), live, report);

@@ -49,11 +49,16 @@ const copyingSubscriptions: Rule = {
   refusal: (names) => `the subscription ${names} is still copying its tables; let it finish`,
 };
 
-/** @returns the refusals, and a query for the primary if the cluster is healthy */
+export interface Primary {
+  readonly container: string;
+  readonly query: Query;
+}
+
+/** @returns the refusals, and the primary if the cluster is healthy */
 export async function findUpgradeObstacles(
   { nodes }: Pick<HookCluster, 'nodes'>,
   live: Live,
-): Promise<{ refusals: string[]; query?: Query }> {
+): Promise<{ refusals: string[]; primary?: Primary }> {
   let view: ClusterView;
   try {
     view = await awaitHealth(live);
@@ -73,7 +78,7 @@ export async function findUpgradeObstacles(
   });
   refusals.push(await extensionRefusals(container, live));
   await drainSlots(query, live.clock).catch((error: unknown) => refusals.push([messageOf(error)]));
-  return { refusals: refusals.flat(), query };
+  return { refusals: refusals.flat(), primary: { container, query } };
 }
 
 async function awaitHealth(live: Live): Promise<ClusterView> {

@@ -1,6 +1,6 @@
 /** How long an upgrade lets clients wait: estimated from the catalog, or rehearsed on a copy of the schema. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { oldestVersion } from '../../../cluster/postgres-version.js';
+import { defaultMaxUpgradePause, oldestVersion } from '../../../cluster/postgres-version.js';
 import { withSession } from '../../access/ask-server.js';
 import type { Docker } from '../../access/docker.js';
 import { volumeDirectory } from '../../access/server-facts.js';
@@ -8,6 +8,7 @@ import { inEachDatabase, type Query } from '../../catalog/session.js';
 import { UserError } from '../../lib/errors.js';
 import { required } from '../../lib/shell.js';
 import { listDatabases } from './indexes.js';
+import type { Primary } from './obstacles.js';
 
 /** Seconds on two cores; `npm run bench -- major-upgrade` shows the estimate beside the pause. `stopAndStart` is what a rehearsal lacks. */
 const costs = { stopAndStart: 5, conversion: 2, database: 0.7, relation: 0.002, largeObject: 0.0002 };
@@ -37,6 +38,11 @@ async function count(query: Query): Promise<Counts> {
 }
 
 /** Seconds. */
+export function maxPauseOf({ maxUpgradePause }: Pick<HookCluster, 'maxUpgradePause'>): number {
+  return maxUpgradePause ?? defaultMaxUpgradePause;
+}
+
+/** Seconds. */
 export async function estimatePause(query: Query): Promise<number> {
   const { databases, relations, largeObjects } = await count(query);
   return withRest(costs.conversion + databases * costs.database + relations * costs.relation, largeObjects);
@@ -48,14 +54,16 @@ function withRest(conversion: number, largeObjects: number): number {
 }
 
 /** Runs pg_upgrade on the machine that will run it in the pause. @returns seconds @throws UserError if it fails */
-export async function rehearsePause(cluster: HookCluster, query: Query, docker: Docker): Promise<number> {
-  const [first] = cluster.nodes.toSorted((one, other) => one.id - other.id);
+export async function rehearsePause(
+  cluster: HookCluster,
+  { container, query }: Primary,
+  docker: Docker,
+): Promise<number> {
+  const [first] = cluster.nodes;
   if (first === undefined) throw new Error('a cluster has one server at least');
   const dumpAll = `/usr/lib/postgresql/${oldestVersion}/bin/pg_dumpall`;
   const options = ['--username=postgres', '--schema-only', '--no-role-passwords', '--no-subscriptions'];
-  const [primary] = await query<{ name: string }>("select current_setting('cluster_name') as name");
-  const source = cluster.nodes.find(({ name }) => name === primary?.name) ?? first;
-  const dumped = await docker.exec(source.container, [...withSession, dumpAll, ...options], { deadline });
+  const dumped = await docker.exec(container, [...withSession, dumpAll, ...options], { deadline });
   const schema = required(dumped, 'the dump of the schema', 'pg_upgrade makes the same, so fix that first');
   const { image, memory, environment } = cluster.server;
   const volumes = [`${first.volume}:${volumeDirectory}:ro`];

@@ -40,7 +40,7 @@ export async function upgradePostgres(run: Run): Promise<void> {
 async function upgrade(cluster: HookCluster, version: number, live: Live, report: Report): Promise<void> {
   await expectUpgradable(cluster, live, report);
   await expectVerified(live, report);
-  const lowest = Math.min(...cluster.nodes.map(({ id }) => id));
+  const lowest = cluster.nodes[0]?.id;
   if (primaryOf(await readExistingCluster(live))?.id !== lowest)
     await report.step('the first server takes over', async (progress) =>
       switchover(live, { to: String(lowest), report: nestedReport(progress) }),
