@@ -158,6 +158,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
   const tls = declaredTls(settings, topology);
   return {
     ...topology,
+    ...(settings.preferredPrimary !== undefined && { preferredPrimary: settings.preferredPrimary }),
     definitions: declaredDefinitions(topology, settings, image),
     server: {
       image,

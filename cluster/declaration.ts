@@ -39,7 +39,9 @@ export function declarationHash(declaration: Declaration): string {
   const lasting = {
     ...cluster,
     tls: cluster.tls && tlsTrigger(cluster.tls),
-    machines: cluster.machines?.map(({ id, address, name = [] }) => [id, address, name].flat()),
+    machines: cluster.machines?.map(({ id, address, name = [], zone }) =>
+      [id, address, name, zone ? { zone } : []].flat(),
+    ),
     poolers: cluster.poolers?.map((pooler) => ({ ...pooler, sessionChoice: undefined })),
     catalog,
   };

@@ -72,11 +72,14 @@ export const hookClusterSchema = z.strictObject({
         ssh: z.string(),
         address: z.string(),
         name: z.string().optional(),
+        zone: z.string().optional(),
         state: z.enum(['active', 'leaving', 'lost']),
       }),
     )
     .readonly()
     .optional(),
+  /** An id or a zone. @default - no server is preferred */
+  preferredPrimary: z.union([nodeId, z.string()]).optional(),
   /** @default - there are none */
   poolers: z
     .array(

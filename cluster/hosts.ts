@@ -5,7 +5,10 @@ export type HostState = 'active' | 'leaving' | 'lost';
 
 /** The setting `hosts` once it is checked, by the servers' ids. */
 export type Hosts = Readonly<
-  Record<string, Pick<Machine, 'ssh' | 'address' | 'name'> & { readonly state?: 'leaving' | 'lost' | undefined }>
+  Record<
+    string,
+    Pick<Machine, 'ssh' | 'address' | 'name' | 'zone'> & { readonly state?: 'leaving' | 'lost' | undefined }
+  >
 >;
 
 export interface Machine {
@@ -17,6 +20,8 @@ export interface Machine {
   readonly address: string;
   /** The DNS name by which clients reach it. @default - they use the address */
   readonly name?: string | undefined;
+  /** What may fail together with it. @default - no machine has a zone */
+  readonly zone?: string | undefined;
   readonly state: HostState;
 }
 
@@ -46,9 +51,15 @@ export function machinesOf({ hosts }: { readonly hosts?: Hosts | undefined }): r
 /** The reverse of machinesOf(). */
 export function hostsOf(machines: readonly Machine[]): Hosts {
   return Object.fromEntries(
-    machines.map(({ id, ssh, address, name, state }) => [
+    machines.map(({ id, ssh, address, name, zone, state }) => [
       id,
-      { ssh, address, ...(name !== undefined && { name }), ...(state !== 'active' && { state }) },
+      {
+        ssh,
+        address,
+        ...(name !== undefined && { name }),
+        ...(zone !== undefined && { zone }),
+        ...(state !== 'active' && { state }),
+      },
     ]),
   );
 }

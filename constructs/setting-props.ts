@@ -14,6 +14,12 @@ export interface PgraftSettings {
    */
   readonly hosts?: Readonly<Record<number, string | PgraftHost>> | undefined;
   /**
+   * The id of the server that is to lead, or a zone of `hosts`. After a failover, leadership returns there by a
+   * switchover, which ends open sessions.
+   * @default - leadership stays where a failover has put it
+   */
+  readonly preferredPrimary?: number | string | undefined;
+  /**
    * Prefix of every Docker name, so that two clusters fit on one machine. Another prefix is another cluster.
    * @default - the construct's id, in small letters: `ShopDb` gives `shop-db`
    */
@@ -300,6 +306,12 @@ export interface PgraftHost {
    * @default - clients use `address`
    */
   readonly name?: string | undefined;
+  /**
+   * What may fail together with the machine, such as `eu-west-1a`. Give every machine a zone, or none. The review and
+   * the status then say which zones may fail.
+   * @default - none
+   */
+  readonly zone?: string | undefined;
   /**
    * `leaving` removes the server and its data from a machine that answers. `lost` gives up a dead machine without
    * asking it. Delete the line after that deploy.

@@ -3,6 +3,7 @@ import type { TerraformResource } from 'cdktf';
 import type { Construct } from 'constructs';
 import { programVersion } from '../base/version.mjs';
 import { declarationHash } from '../cluster/declaration.js';
+import { placementTriggers } from '../cluster/preferred-primary.js';
 import { declareHook, passingCatalog, type HookContext } from './hook.js';
 import { coreOf } from './resource.js';
 
@@ -19,6 +20,9 @@ export function declareVersion(
   shielded: readonly TerraformResource[],
 ): TerraformResource {
   const produce = () => declarationHash({ cluster: context.settled(), catalog: context.catalog });
+  const placement = Object.entries(placementTriggers(context.cluster)).flatMap(([name, text]) =>
+    text === undefined ? [] : [[name, text] as const],
+  );
   return declareHook(scope, {
     context,
     input: { hook: 'version', prefix: context.cluster.prefix },
@@ -27,6 +31,7 @@ export function declareVersion(
       // no other hook runs when the last role, the poolers or the exporter are taken away
       declaration: coreOf(scope).Lazy.stringValue({ produce }),
       containers: containers.map((container) => container.getStringAttribute('id')).join(','),
+      ...Object.fromEntries(placement),
     },
     dependsOn: shielded,
     environment: passingCatalog(context),

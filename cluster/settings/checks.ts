@@ -5,6 +5,7 @@ import { commandName } from '../../base/commands.mjs';
 import { withoutAgeKeys } from '../../base/env-syntax.mjs';
 import { portsInside } from '../endpoints.js';
 import { eachMachine, isActive, machineIdOf, machinesOf } from '../hosts.js';
+import { whyNotPreferable } from '../preferred-primary.js';
 import { clusterTopology, hostPorts, type HostPort } from '../topology.js';
 import { archivingSettings } from './backup.js';
 import { referenceMistakes } from './catalog.js';
@@ -67,6 +68,7 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[], { i
     ...archivingMistakes(settings, given),
     ...logicalMistakes(settings, given),
     ...hostsMistakes(settings, given, inCode),
+    ...preferenceMistakes(settings, given),
     ...tlsMistakes(settings, given),
     ...subnetMistakes(settings, given),
     ...referenceMistakes(settings).map(({ path: [key, ...rest], value, cause }) =>
@@ -165,6 +167,12 @@ function tlsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given
     ...(hosts === undefined ? [] : turnedOff.map((key) => about(key, 'with hosts TLS is always required; remove it'))),
     ...(own.length === 0 ? [] : [about(tls === undefined ? 'hosts' : 'tls', clash)]),
   ];
+}
+
+function preferenceMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  const { preferredPrimary } = settings;
+  const cause = preferredPrimary && whyNotPreferable({ ...clusterTopology(settings), preferredPrimary });
+  return cause ? [mistake('preferredPrimary', preferredPrimary, given.get('preferredPrimary')?.source, cause)] : [];
 }
 
 function subnetMistakes({ subnet, dockerProvider }: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {

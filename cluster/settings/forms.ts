@@ -18,6 +18,8 @@ export const asNumber: Form = {
   fromText: (text) => (/^[+-]?\d+(\.\d+)?$/.test(text.trim()) ? Number(text) : text),
 };
 
+export const asNumberOrText: Form = { ...asNumber, type: 'number | string' };
+
 export const asFlag: Form = { type: 'boolean', fromText: (text) => flag(text) ?? text };
 
 export const asNames: Form = {

@@ -11,6 +11,11 @@ const sshMistake = 'not [user@]host[:port]; write it as for ssh, such as root@10
 const addressMistake =
   "not an IPv4 address; write the machine's address in the network of the others, such as 10.0.0.1";
 const nameMistake = 'not a DNS name; write it without scheme, port and wildcard, such as db1.example.com';
+const zoneMistake =
+  'not the name of a zone; begin with a letter, and use up to 63 letters, digits, dots, hyphens and underscores, such as zone-1';
+
+/** A number would be the id of a server in `preferredPrimary`. */
+export const zoneName = /^[A-Za-z][\w.-]{0,62}$/;
 
 /** The long form of a machine. The interface `PgraftHost` is generated from it. */
 export const hostSettings = objectLike('"root@10.0.0.1", or {"ssh": "root@db1", "address": "10.0.0.1"}', {
@@ -32,6 +37,11 @@ export const hostSettings = objectLike('"root@10.0.0.1", or {"ssh": "root@db1", 
         'A DNS name that leads clients to the machine. URLs and certificates use it, and a replacement can take it over',
       propDefault: 'clients use `address`',
     }),
+  zone: z.string({ error: zoneMistake }).regex(zoneName, { error: zoneMistake }).optional().meta({
+    description:
+      'What may fail together with the machine, such as `eu-west-1a`. Give every machine a zone, or none. The review and the status then say which zones may fail',
+    propDefault: 'none',
+  }),
   state: z
     .enum(['leaving', 'lost'], { error: 'no such state; choose leaving or lost, or leave it out' })
     .optional()
@@ -61,6 +71,7 @@ export const hostsSettings = z
     if (Object.keys(given).length === 0) report('no machine; name one at least, or leave hosts out');
     reportDuplicates(entries, report);
     reportSharedNames(entries, report);
+    reportZones(entries, report);
     for (const mistake of mistakes) context.addIssue({ code: 'custom', ...mistake });
     return mistakes.length > 0 ? z.NEVER : Object.fromEntries(entries);
   })
@@ -75,11 +86,18 @@ function checkedHost(id: string, value: unknown, report: Report): Hosts[string] 
   const { data, error } = hostSettings.safeParse(isShort ? { ssh: value } : value);
   for (const { message, path } of error?.issues ?? []) report(message, isShort ? [] : path);
   if (data === undefined) return undefined;
-  const { ssh, address = sshTarget(ssh)?.host ?? '', name, state } = data;
+  const { ssh, address = sshTarget(ssh)?.host ?? '', name, zone, state } = data;
   const example = `{"ssh": "${ssh}", "address": "10.0.0.${id}"}`;
   if (!isIPv4(address)) report(`${address} is a name, and servers need an IPv4 address; write ${example}`);
   else if (!isReachable(address)) report(`no other machine reaches it at ${address}; write ${example}`);
-  else return { ssh, address, ...(name !== undefined && { name }), ...(state !== undefined && { state }) };
+  else
+    return {
+      ssh,
+      address,
+      ...(name !== undefined && { name }),
+      ...(zone !== undefined && { zone }),
+      ...(state !== undefined && { state }),
+    };
   return undefined;
 }
 
@@ -113,4 +131,17 @@ function reportSharedNames(entries: readonly (readonly [string, Hosts[string]])[
         'name',
       ]);
   });
+}
+
+/** A machine without a zone, or a zone that is spelled in two ways, would make the answer to "may it fail?" wrong. */
+function reportZones(entries: readonly (readonly [string, Hosts[string]])[], report: Report): void {
+  const asked = entries.filter(([, { state }]) => state !== 'lost');
+  const [zoned] = asked.find(([, { zone }]) => zone !== undefined) ?? [];
+  if (zoned === undefined) return;
+  for (const [id, { zone }] of asked) {
+    const [twin, first] = asked.find(([, other]) => other.zone?.toLowerCase() === zone?.toLowerCase()) ?? [];
+    if (zone === undefined) report(`it has no zone, and machine ${zoned} has one; give each a zone, or none`, [id]);
+    else if (first?.zone !== zone)
+      report(`machine ${String(twin)} has the zone ${String(first?.zone)}; write the two alike`, [id, 'zone']);
+  }
 }

@@ -8,6 +8,7 @@ import { exporterSettings } from '../exporter.js';
 import { versionOfImage } from '../image-tag.js';
 import { poolerSettings } from '../pooler.js';
 import { defaultMaxUpgradePause, defaultVersion, newestVersion, oldestVersion } from '../postgres-version.js';
+import { preferredPrimarySetting } from '../preferred-primary.js';
 import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
 import { allowFromSetting } from './allow-from.js';
 import { backupSettings } from './backup.js';
@@ -19,6 +20,7 @@ import {
   asHosts,
   asNames,
   asNumber,
+  asNumberOrText,
   asPostgresSettings,
   asText,
   type Form,
@@ -75,6 +77,15 @@ const entries = {
     description: "A machine for each server, by the server's id from 1 to 9, in place of `nodes`",
     see: 'hosts.md',
     propDefault: "all servers run on this machine's engine",
+  },
+  preferredPrimary: {
+    variable: 'PGRAFT_PREFERRED_PRIMARY',
+    schema: preferredPrimarySetting,
+    form: asNumberOrText,
+    description:
+      'The id of the server that is to lead, or a zone of `hosts`. After a failover, leadership returns there by a switchover, which ends open sessions',
+    propDefault: 'leadership stays where a failover has put it',
+    see: '../guide/sites.md#prefer-a-primary',
   },
   prefix: {
     variable: 'PGRAFT_PREFIX',

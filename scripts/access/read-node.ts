@@ -3,6 +3,7 @@ import type { Endpoint } from '../../cluster/endpoints.js';
 import { nodeName } from '../../cluster/topology.js';
 import { codeOf, messageOf } from '../lib/errors.js';
 import { isBusy, tooManyConnections } from './patience.js';
+import { readPreference } from './preference.js';
 import type { Sql, SqlRow } from './sql.js';
 import type { CopyView, MemberView, NetworkView, PostgresView, Promotion, RaftView, StreamView } from './view.js';
 
@@ -46,7 +47,7 @@ const streamFacts = `
 const raftFacts = `
   select state, current_term, leader_id, role, writable, synchronous_in_force, quorum_met, commit_index, failover_enabled,
          message, promotion_term, promotion_node_id, promotion_timeline,
-         current_setting('pgraft.network', true) as network
+         current_setting('pgraft.network', true) as network, current_setting('pgraft.preference', true) as preference
     from pgraft_get_cluster_status()`;
 
 const memberFacts = `
@@ -160,6 +161,7 @@ function readRaft(row: SqlRow | undefined): RaftView {
     promotion: readPromotion(row),
     message: typeof row['message'] === 'string' ? row['message'] : undefined,
     network: readNetwork(row['network']),
+    preference: readPreference(row['preference']),
   };
 }
 

@@ -18,6 +18,7 @@ import type {
 import type { MachineView } from './docker.js';
 import type { OutdatedExtension } from './outdated-extensions.js';
 import type { NodeAnswer } from './node-state.js';
+import type { Preference } from './preference.js';
 import type { UpgradeRecord } from './upgrade-record.js';
 import type { Verification } from './verification.js';
 import { cut } from '../lib/command-line.js';
@@ -201,6 +202,8 @@ export type RaftView =
       readonly message?: string | undefined;
       /** Undefined if the server's version does not measure it. */
       readonly network?: NetworkView | undefined;
+      /** Undefined if no server is preferred, or this one could not be queried. */
+      readonly preference?: Preference | undefined;
     };
 
 /** A server's picture of the network: the setting pgraft.network. The links that it does not list work. */

@@ -10,6 +10,7 @@ import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { prepareBackupsForRecovery } from '../operations/backups/backup-settings.js';
 import { changeCluster } from '../operations/change-cluster.js';
+import { restorePreference } from '../operations/leader/prefer.js';
 import { describeSurvey, planRecovery } from '../operations/recovery/recover-plan.js';
 import { recover } from '../operations/recovery/recover.js';
 import { settleCertificates, settlePasswords } from '../operations/recovery/settle-passwords.js';
@@ -76,6 +77,7 @@ export async function run(): Promise<number> {
     };
     const recovered = await recover(plan, cluster, { ...live, secrets }, report, settle);
     await settleCertificates(live, report);
+    await restorePreference(live, report);
     console.log(`\n${statusPage(recovered, paintFor(process.stdout))}\n`);
     return 0;
   };

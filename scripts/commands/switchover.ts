@@ -1,5 +1,6 @@
 /** npm run switchover: a planned change of the primary. */
 import { commandName } from '../../base/commands.mjs';
+import { preferenceOf } from '../access/preference.js';
 import { openCommand, serverArgument } from '../lib/command-line.js';
 import { changeCluster } from '../operations/change-cluster.js';
 import { switchedSentence, switchover } from '../operations/leader/switchover.js';
@@ -22,7 +23,12 @@ export async function run(): Promise<number> {
   return changeCluster(
     [commandName('switchover'), ...command.args].join(' '),
     async (live, { report, cancellation: { end } }) => {
-      console.log(switchedSentence(await switchover(live, { to, force, report, end, withBareMajority: true })));
+      const switched = await switchover(live, { to, force, report, end, withBareMajority: true, isManual: true });
+      console.log(switchedSentence(switched));
+      if (preferenceOf(switched.from)?.ids.includes(switched.to.id) === false)
+        console.log(
+          `Leadership does not return to the preferred primary until the next deploy or ${commandName('start')}.`,
+        );
       return 0;
     },
   );

@@ -68,6 +68,12 @@ export interface ClusterChanges {
   readonly tls: TlsChanges;
   /** Of pgraft-cluster, in the state and in the code; undefined where that side lacks the hook Version. */
   readonly version: { readonly before: string | undefined; readonly after: string | undefined };
+  readonly placement: {
+    /** Undefined if it stays. */
+    readonly preferredPrimary: { readonly from: string | undefined; readonly to: string | undefined } | undefined;
+    /** Zones change, although the machines do not. */
+    readonly zones: boolean;
+  };
   /** Create hooks that run although no server changes, because an earlier deploy was interrupted. */
   readonly unfinished: readonly string[];
   readonly hooks: PlannedHooks;
@@ -108,6 +114,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   const exporter = exporterSentence(companions);
   const tls = tlsChanges(plan, sentInState(plan) !== undefined);
   const version = versionsOf(plan);
+  const placement = placementOf(plan, nodes);
   // If hooks run without one of these changes, they belong to an interrupted deploy.
   const explained =
     deployed.length === 0 ||
@@ -119,6 +126,8 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     togglesRestore(plan) ||
     (plan.resources.get(markerAddress('begin-empty'))?.action ?? 'none') !== 'none' ||
     changesVersion({ version }) ||
+    placement.preferredPrimary !== undefined ||
+    placement.zones ||
     nodes.some(({ action }) => action !== 'none');
   return {
     any: changed,
@@ -141,6 +150,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     exporter,
     tls,
     version,
+    placement,
     unfinished: explained ? [] : createHooks(plan),
     hooks: hooksOf(plan),
     marker: markerIn(plan),
@@ -150,13 +160,23 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   };
 }
 
-function versionsOf({ resources }: TerraformPlan): ClusterChanges['version'] {
+/** A trigger of the hook Version. */
+function versionsOf({ resources }: TerraformPlan, trigger = 'version'): ClusterChanges['version'] {
   const hook = resources.get(hookAddress('version'));
   const [before, after] = [hook?.before, hook?.after].map((side) => {
-    const version = field(side, 'version', 'triggers_replace');
-    return typeof version === 'string' ? version : undefined;
+    const value = field(side, trigger, 'triggers_replace');
+    return typeof value === 'string' ? value : undefined;
   });
   return { before, after };
+}
+
+function placementOf(plan: TerraformPlan, nodes: readonly NodeChange[]): ClusterChanges['placement'] {
+  const [{ before: from, after: to }, zones] = [versionsOf(plan, 'preferredPrimary'), versionsOf(plan, 'zones')];
+  const keepsMachines = nodes.every(({ action }) => action !== 'added' && action !== 'removed');
+  return {
+    preferredPrimary: from === to ? undefined : { from, to },
+    zones: keepsMachines && zones.before !== zones.after,
+  };
 }
 
 export function changesVersion({ version: { before, after } }: Pick<ClusterChanges, 'version'>): boolean {

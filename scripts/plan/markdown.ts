@@ -71,6 +71,7 @@ function details(review: Review): string[] {
     steps.length === 0
       ? ''
       : blocks(['### In this order', steps.map((step, index) => `${index + 1}. ${step}`).join('\n')]),
+    zonesSection(review),
     catalogSection(review),
     '### Server by server',
     table(
@@ -118,8 +119,18 @@ function dataWord({ data, abandoned }: NodeChange): string {
   return abandoned === true ? 'left on the lost machine' : dataWords[data];
 }
 
-function machinesLine({ machines }: Review): string[] {
-  return machines === undefined ? [] : [`**Machines**: ${machines}`];
+function machinesLine({ machines, zones }: Review): string[] {
+  return [
+    ...(machines === undefined ? [] : [`**Machines**: ${machines}`]),
+    ...(zones === undefined ? [] : [`**Zones**: ${zones.sentence}`]),
+  ];
+}
+
+/** The line on the zones is enough if the answer is the same all along. */
+function zonesSection({ zones }: Review): string {
+  const rows = (zones?.steps ?? []).map(({ when, mayFail }) => [when, mayFail.join(', ') || 'none']);
+  if (new Set(rows.map(([, mayFail]) => mayFail)).size < 2) return '';
+  return blocks(['### Zones', table(['', 'one of these may fail'], rows)]);
 }
 
 function causesText({ causes }: NodeChange): string {

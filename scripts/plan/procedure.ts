@@ -14,6 +14,8 @@ export interface Procedure {
   readonly steps: readonly string[];
   readonly leadership: string;
   readonly leadershipMoves: 'no' | 'yes' | 'perhaps';
+  /** It may then move a second time, to the preferred primary. @default false */
+  readonly movesAgain?: true;
   readonly writes: string;
   /** The upper end of the typical wait for a write, in milliseconds; null if there is no estimate. */
   readonly longestWait: number | null;
@@ -22,7 +24,7 @@ export interface Procedure {
 }
 
 /** Typical write gaps on a fast network, which promise nothing; see docs/reference/performance.md. */
-const gaps = {
+export const gaps = {
   switchover: { words: 'typically less than 0.4 s', longest: 400 },
   standby: { words: 'typically less than 0.2 s', longest: 200 },
   // With two servers, neither can be promoted without the other.

@@ -11,11 +11,13 @@ import { list } from './format.js';
 import { machinesSentence, silenceSentences, silentMachines } from './machines.js';
 import { markerRemarks } from './marker.js';
 import { linkRemarks } from './network.js';
+import { preferenceRemarks, withPreferredPrimary } from './preferred-primary.js';
 import { procedureOf, type Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import { removalOf } from './removal.js';
 import { factsOf, type Facts, type Finding, type Outcome, type ReviewInput } from './situation.js';
 import { upgradeOf, withUpgrade } from './upgrade.js';
+import { zonesReview, type ZonesReview } from './zones.js';
 
 export type Level = 'none' | 'safe' | 'careful' | 'dangerous';
 
@@ -54,6 +56,8 @@ export interface Review {
   readonly catalog?: readonly string[];
   /** Which machines may fail afterwards, and what then. @default - the cluster has no `hosts` */
   readonly machines?: string;
+  /** Which zones may fail. @default - the machines have no zones */
+  readonly zones?: ZonesReview;
   /** What could not be found out. */
   readonly unknown: readonly string[];
 }
@@ -67,6 +71,7 @@ export function review(input: ReviewInput): Review {
     removal === undefined ? changes.declared.length : nodes.filter(({ action }) => action === 'none').length;
   const stays = removal === undefined ? changes : undefined;
   const machines = stays && machinesSentence(input);
+  const zones = stays && zonesReview(input, facts);
   const catalog = stays && input.catalog;
   return {
     cluster: prefix,
@@ -79,7 +84,7 @@ export function review(input: ReviewInput): Review {
       ...remarks,
       ...(changes.any ? [] : [input.newer ?? []].flat()),
       ...changes.tls.remarks,
-      ...(stays === undefined ? [] : linkRemarks(input)),
+      ...(stays === undefined ? [] : [...linkRemarks(input), ...preferenceRemarks(input, facts)]),
       ...(catalog?.remarks ?? []),
       ...(changes.any ? [] : [...silenceSentences(input), ...idleRemarks(facts)]),
       ...(input.restore?.acts === false ? ['restoreFrom does nothing, because the cluster has data.'] : []),
@@ -96,6 +101,7 @@ export function review(input: ReviewInput): Review {
     exporter: stays?.exporter ?? null,
     ...(catalog !== undefined && { catalog: catalog.changes }),
     ...(machines !== undefined && { machines }),
+    ...(zones !== undefined && { zones }),
     unknown: unknownOf(input),
   };
 }
@@ -108,7 +114,7 @@ export interface Judgement extends Pick<Review, 'level' | 'outcome' | 'verdict' 
 
 function changeOf(input: ReviewInput, facts: Facts): Judgement {
   const { changes } = input;
-  const procedure = withUpgrade(procedureOf(changes, facts), upgradeOf(input));
+  const procedure = withPreferredPrimary(withUpgrade(procedureOf(changes, facts), upgradeOf(input)), input, facts);
   const blockers = blockersOf(input, facts);
   // a plan that Terraform has refused is incomplete
   const warnings = changes.any && changes.loss === undefined ? warningsOf(input, facts, procedure) : [];

@@ -43,6 +43,8 @@ export interface ReviewInput {
   readonly situation: Situation;
   /** As declared, in all states. @default - the cluster has no `hosts` */
   readonly machines?: readonly Machine[] | undefined;
+  /** The declared servers that `preferredPrimary` names. @default - it is not set */
+  readonly preferred?: readonly number[] | undefined;
   /** Why Terraform has trusted its state. @default - it has refreshed it, or the situation tells why not */
   readonly unrefreshed?: string | undefined;
   readonly others: readonly OtherCluster[];

@@ -2,6 +2,7 @@
 import { newestVersion } from '../../cluster/postgres-version.js';
 import { toleratedFailures } from '../../cluster/quorum.js';
 import { byAction, changesVersion, logicalChange, type ClusterChanges, type DataAction } from './changes.js';
+import { placementClauses } from './preferred-primary.js';
 import type { Procedure } from './procedure.js';
 import type { Level } from './review.js';
 import type { Facts, ReviewInput } from './situation.js';
@@ -86,6 +87,7 @@ function changeClause(input: ReviewInput, { voters }: Facts, { replaced: emptied
   if (changes.tls.clause !== undefined) parts.push(changes.tls.clause);
   const logical = logicalChange(nodes);
   if (logical !== undefined) parts.push(`turns logicalReplication ${logical}`);
+  parts.push(...placementClauses(input));
   if (catalog?.clause !== undefined) parts.push(catalog.clause);
   if (protection.before !== protection.after) parts.push(`turns protectData ${protection.after ? 'on' : 'off'}`);
   if (parts.length === 0 && changes.poolers !== undefined) parts.push('changes the poolers');
@@ -115,11 +117,15 @@ function dataClause(
   return 'all data is kept';
 }
 
-function writesClause({ interrupts, leadershipMoves, longestWait }: Procedure, { up, primary, voters }: Facts): string {
+function writesClause(
+  { interrupts, leadershipMoves, movesAgain, longestWait }: Procedure,
+  { up, primary, voters }: Facts,
+): string {
   const time = voters.length === 2 ? 'for a second or so' : 'for some tenths of a second';
   if (up !== undefined && primary === undefined) return 'writes do not go through now';
   if (interrupts && longestWait !== null) return `reads and writes stop for about ${longestWait / 1000} s`;
   if (interrupts) return 'writes stop for some seconds meanwhile';
+  if (movesAgain) return `writes wait up to twice, ${time}, while leadership moves`;
   if (leadershipMoves === 'yes') return `writes wait once, ${time}, while leadership moves`;
   if (leadershipMoves === 'perhaps') return `writes wait ${time} if leadership moves`;
   return longestWait === 0 ? 'no write has to wait' : 'writes go on';

@@ -11,6 +11,7 @@ import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
 import { machineWarnings, silentMachines } from './machines.js';
 import { markerWarnings } from './marker.js';
 import { networkWarnings } from './network.js';
+import { preferenceWarnings } from './preferred-primary.js';
 import type { Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import {
@@ -26,6 +27,7 @@ import {
 import { containers, count, list } from './format.js';
 import { upgradeWarnings } from './upgrade.js';
 import { weakenings } from './weakening.js';
+import { zoneWarnings } from './zones.js';
 
 export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedure): Finding[] {
   const { changes, obstacles, refusals = [] } = input;
@@ -52,6 +54,8 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       ...changes.tls.warnings,
       ...(input.catalog?.warnings ?? []),
     ].map((text) => finding(text)),
+    ...zoneWarnings(input),
+    ...preferenceWarnings(input, facts),
     ...upgradeWarnings(input),
     ...settingWarnings(changes.nodes, refusals),
     ...(changes.network === 'lost'

@@ -29,10 +29,11 @@ export function lostAdvice(machines: readonly Machine[], ids: readonly number[])
 }
 
 /** The shortest form of a machine in `hosts`. */
-function asWritten({ ssh, address, name, state }: Machine) {
+function asWritten({ ssh, address, name, zone, state }: Machine) {
   const more = {
     ...(sshTarget(ssh)?.host !== address && { address }),
     ...(name !== undefined && { name }),
+    ...(zone !== undefined && { zone }),
     ...(state !== 'active' && { state }),
   };
   return Object.keys(more).length === 0 ? ssh : { ssh, ...more };

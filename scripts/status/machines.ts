@@ -5,6 +5,7 @@ import { failoverSafety } from './failover.js';
 import type { Paint } from './format.js';
 import { problemOf, votersOf } from './health.js';
 import { isHeard, lostAdvice } from './machine-advice.js';
+import { zoneLines } from './zones.js';
 
 /** The machines with a server, any one of which could fail now while writes go on. */
 export function machinesThatMayFail(view: ClusterView): number[] {
@@ -31,6 +32,7 @@ export function machineLines(view: ClusterView, paint: Paint): string[] {
     .filter((id) => !isHeard(view, id));
   return [
     ...machines.map((machine) => `Machine ${machine.id} : ${machine.ssh}, ${stateOf(machine)}`),
+    ...zoneLines(view, paint),
     ...(dead.length === 0 ? [] : [paint.notable(`- ${lostAdvice(machines, dead)}`)]),
   ];
 

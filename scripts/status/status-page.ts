@@ -7,6 +7,7 @@ import { plain, sizeText, type Paint } from './format.js';
 import { unaskedLeader } from './machine-advice.js';
 import { machineLines, machinesThatMayFail } from './machines.js';
 import { exporterLine, exportersIn, poolerLines } from './sidecars.js';
+import { preferenceLines } from './preferred-primary.js';
 import { protectionLines } from './protection.js';
 import { isNotableLag, remarksOf } from './remarks.js';
 import { slotLines } from './slot-lines.js';
@@ -25,6 +26,7 @@ import {
 } from '../access/view.js';
 import { versionLines } from './version.js';
 import { storageLines } from './storage.js';
+import { zonesThatMayFail } from './zones.js';
 
 /**
  * The page as text, without a final line feed.
@@ -70,7 +72,10 @@ export function statusJson(view: ClusterView): string {
     promotion: promotionOf(view) ?? null,
     synchronous: synchronousSetOf(view) ?? null,
     failover: failoverSafety(view),
-    ...(view.machines !== undefined && { mayFail: machinesThatMayFail(view) }),
+    ...(view.machines !== undefined && {
+      mayFail: machinesThatMayFail(view),
+      zonesThatMayFail: zonesThatMayFail(view),
+    }),
     quorum: { voters, up, needed, met: up >= needed },
     down: view.nodes
       .filter((node) => isDown(node))
@@ -185,6 +190,7 @@ function failoverLines(view: ClusterView, paint: Paint): string[] {
     safe ? paint.good(sentence) : paint.notable(sentence),
     ...reasons.slice(1).map((reason) => paint.notable(`- ${reason}`)),
     ...(unchecked === undefined ? [] : [paint.notable(`- ${unchecked}`)]),
+    ...preferenceLines(view, paint),
   ];
 }
 

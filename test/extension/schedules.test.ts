@@ -19,7 +19,7 @@ const source = join(root, 'images', 'server', 'pgraft');
 const tests = fileURLToPath(new URL('.', import.meta.url));
 const deadline = 300_000;
 const count = byDepth({ small: 2_000, full: 10_000 });
-const state = ['state_machine', 'promotions', 'events', 'codec', 'snapshot', 'cluster_spec'];
+const state = ['state_machine', 'promotions', 'preference', 'events', 'codec', 'snapshot', 'cluster_spec'];
 const policy = ['policy', 'candidate', 'prospects', 'reach'];
 const core = [...policy, 'position', 'sync_names', 'text_writer', ...state].map((name) => `core/${name}`);
 const messages = ['raft/io_messages', 'transport/raft_payload'].map((name) => `net/${name}`);

@@ -110,6 +110,8 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'moving-votes': { long: ['faults/moving-vote'] },
   hangs: { long: ['faults/hung-processes'] },
   hosts: { long: inside('hosts', 'encryption move operate restore-database returned rig roles upgrade') },
+  'preferred-primary': { long: ['extension/server/preferred-primary', 'cluster/preferred-primary'] },
+  zones: { long: ['hosts/zones'] },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },
   'broken-links': { long: ['faults/broken-links'] },

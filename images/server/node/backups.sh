@@ -190,9 +190,15 @@ take_backup() {
   open_archive
   ! needs_full_backup || kind=full
   checkpoint_after_promotion
-  output="$(run_backup --type="$kind" "$start")" || fail "the backup failed: $(backup_problem $? "$output")"
+  output="$(rest_return && run_backup --type="$kind" "$start")" || fail "the backup failed: $(backup_problem $? "$output")"
   rm -f "$backup_failure_file"
   refresh_archive
+}
+
+# rest_return: until this shell and its children end. A return to the preferred primary would abort the backup.
+rest_return() {
+  local lock
+  { exec {lock}>>"$operation_file" && flock --shared "$lock"; } 2>/dev/null || true
 }
 
 # backup_problem <exit status> <output of pgBackRest>

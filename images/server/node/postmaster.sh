@@ -72,9 +72,10 @@ AND (SELECT count(*) <= 2 OR count(*) FILTER (WHERE state = 'follower') > count(
 FROM pgraft_get_nodes() WHERE voter)"
 
 # query_before_stop <milliseconds> <statement>: false if the statement fails, times out or returns no row.
+# Leadership may return to a preferred primary that was stopped (R43).
 query_before_stop() {
   local output
-  output="$(PGOPTIONS="$superuser_options -c statement_timeout=$1" timeout $(($1 / 1000 + 1)) psql -X -A -t --no-password --host "$socket_dir" \
+  output="$(PGOPTIONS="$superuser_options -c statement_timeout=$1 -c pgraft.manual_switchover=off" timeout $(($1 / 1000 + 1)) psql -X -A -t --no-password --host "$socket_dir" \
     --dbname postgres --command "$2" </dev/null {volume_lock}<&-)" && [[ -n "$output" ]]
 }
 

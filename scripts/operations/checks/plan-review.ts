@@ -5,6 +5,7 @@ import { hookCluster } from '../../../cluster/container-definition.js';
 import { machinesOf } from '../../../cluster/hosts.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { lostAddresses } from '../../../cluster/machine-addresses.js';
+import { preferredIds } from '../../../cluster/preferred-primary.js';
 import { claimOutputDirectory } from '../../../cluster/state-path.js';
 import { usualPrefix } from '../../../cluster/settings/load.js';
 import { SettingsError } from '../../../cluster/settings/checks.js';
@@ -178,6 +179,7 @@ async function gather(prefix: string, situation: Situation, checked: Omit<Checke
     situation,
     held,
     machines: checked.cluster?.machines,
+    preferred: checked.cluster?.preferredPrimary === undefined ? undefined : preferredIds(checked.cluster),
     ...findings,
   };
   const { catalog, unchecked } = await checkCatalog(found, { ...checked, withDocker });

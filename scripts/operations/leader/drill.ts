@@ -7,6 +7,7 @@ import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { creatingCommand } from '../../lib/own-stack.js';
 import { problemsOf, votersOf } from '../../status/health.js';
 import type { Live } from '../../access/open.js';
+import { transferStatement } from '../../access/preference.js';
 import { notYetIn } from '../../status/outlook.js';
 import { openWatch } from '../../access/read.js';
 import type { SqlRow } from '../../access/sql.js';
@@ -48,7 +49,7 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
   const { primary, candidate } = chooseCandidate(before);
   await report.step(`2. Leadership goes from ${primary.container} to ${candidate.container}`, async (progress) => {
     await awaitSlotCopies(live, before, [candidate], progress);
-    await call(live, primary, 'select pgraft_transfer_leadership($1)', [candidate.id]);
+    await call(live, primary, transferStatement(primary), [candidate.id]);
   });
   await report.step(
     `3. Every server says that ${candidate.container} leads, and it accepts writes`,

@@ -9,6 +9,7 @@ import { answeringObjects, type ClusterObjects } from '../../access/docker.js';
 import { problemOf } from '../../status/health.js';
 import type { Live } from '../../access/open.js';
 import { shortDeadline } from '../../access/patience.js';
+import { transferStatement } from '../../access/preference.js';
 import { notYetIn } from '../../status/outlook.js';
 import { pickNode, primaryOf, whyBusy, type ClusterView, type NodeView } from '../../access/view.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
@@ -34,6 +35,8 @@ const pollInterval = 50;
 export interface SwitchoverOptions extends Forcing, PlanOptions {
   /** Name, container or id of the server that is to lead. @default - the best standby */
   readonly to?: string | undefined;
+  /** The operator has asked for it, so leadership does not return to a preferred primary. @default false */
+  readonly isManual?: boolean;
   readonly report: Report;
   /** Aborted with an InterruptedError when the user cancels. @default - never */
   readonly end?: AbortSignal;
@@ -59,9 +62,9 @@ export interface Switched {
  */
 export async function switchover(
   live: Live,
-  { to, report, end = noCancellation.end, withBareMajority = false, ...forcing }: SwitchoverOptions,
+  { to, report, end = noCancellation.end, withBareMajority = false, isManual = false, ...forcing }: SwitchoverOptions,
 ): Promise<Switched> {
-  const run = new Run(live, report, end);
+  const run = new Run(live, report, end, isManual);
   const title = `1. ${to ?? 'A standby'} can take over`;
   const plan = await report
     .step(title, async (progress) => run.plan(to, { withBareMajority }, progress))
@@ -87,6 +90,7 @@ class Run {
     private readonly live: Live,
     private readonly report: Report,
     private readonly end: AbortSignal,
+    private readonly isManual: boolean,
   ) {
     this.#stoppable = { ...live, clock: stoppableClock(live.clock, end) };
   }
@@ -189,7 +193,7 @@ class Run {
     }
     const question = { values: [to?.id ?? null], deadline: deadlines.call };
     try {
-      await unlessAborted(this.end, sql.query(from.endpoint, 'select pgraft_transfer_leadership($1)', question));
+      await unlessAborted(this.end, sql.query(from.endpoint, transferStatement(from, this.isManual), question));
     } catch (error) {
       if (error instanceof InterruptedError) throw error;
       // after a lost connection, the next step finds out which server leads

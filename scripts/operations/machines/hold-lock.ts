@@ -1,8 +1,10 @@
 /** Keeps the lock of take-lock.ts for as long as an operation runs. */
 import { UnreachableError } from '../../access/docker-errors.js';
+import { openDocker } from '../../access/docker.js';
 import type { Engines } from '../../access/engines.js';
 import { systemClock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
+import { restReturn } from '../leader/rest-return.js';
 import type { Holder } from './lock-container.js';
 import { LockHeldError, takeLock, type Lock } from './take-lock.js';
 
@@ -30,6 +32,23 @@ export async function holdLock(
     warn(`warning: other checkouts are not kept from cluster ${prefix}: ${error.message}`);
     return { lost: new Promise(() => undefined), release: async () => Promise.resolve() };
   }
+}
+
+/** holdLock(), and meanwhile leadership does not return to a preferred primary. */
+export async function holdCluster(...holding: Parameters<typeof holdLock>): Promise<Lock> {
+  const [prefix, engines] = holding;
+  const ended = new AbortController();
+  const resting = restReturn(prefix, openDocker(engines), ended.signal);
+  const lock = await holdLock(...holding).catch((error: unknown) => {
+    ended.abort();
+    throw error;
+  });
+  await resting;
+  const release = async () => {
+    ended.abort();
+    await lock.release();
+  };
+  return { lost: lock.lost, release };
 }
 
 /** Whether the engine answers, nobody has the lock, and yet it cannot be taken. */

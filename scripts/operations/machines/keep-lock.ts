@@ -3,7 +3,7 @@ import { closeSync, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isAlive } from '../../../base/lock.mjs';
 import { enginesFor } from '../../access/engines.js';
-import { holdLock } from './hold-lock.js';
+import { holdCluster } from './hold-lock.js';
 import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
 
 /** Milliseconds. */
@@ -22,7 +22,7 @@ function answer(text: string): void {
 
 let warnings = '';
 const warn = (line: string) => (warnings += `${line}\n`);
-const lock = await holdLock(prefix, enginesFor(prefix, machines), holder, warn).catch((error: unknown) => {
+const lock = await holdCluster(prefix, enginesFor(prefix, machines), holder, warn).catch((error: unknown) => {
   answer(error instanceof Error ? error.message : String(error));
 });
 if (lock !== undefined) {

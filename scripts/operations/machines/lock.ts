@@ -10,7 +10,7 @@ import { UserError } from '../../lib/errors.js';
 import { clusterDirectory, programDirectory } from '../../lib/paths.js';
 import { isTearingDown, terraformOfRun } from '../../lib/processes.mjs';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
-import { holdLock, isLockUnusable } from './hold-lock.js';
+import { holdCluster, isLockUnusable } from './hold-lock.js';
 import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
 import { holderHere } from './lock-container.js';
 import { hasFreeParts, type Lock } from './take-lock.js';
@@ -38,7 +38,7 @@ export async function withMachines<T>(
 
 /** Like withMachines(), for a caller that releases the lock itself. */
 export async function lockMachines(prefix: string, what: string, docker: Engines = openEngines()): Promise<Lock> {
-  const lock = await holdLock(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error);
+  const lock = await holdCluster(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error);
   void lock.lost.then(() => {
     console.error(`error: the lock on the machines of cluster ${prefix} is lost, so "${what}" stops`);
     process.kill(process.pid, 'SIGTERM');

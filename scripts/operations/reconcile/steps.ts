@@ -17,6 +17,7 @@ import { storePasswords } from '../backups/stored-passwords.js';
 import { updateCredentialsAuthority } from '../clients/write-credentials.js';
 import { applyProtection } from '../deploy/protect.js';
 import { updateExtensions } from '../extensions/update-extensions.js';
+import { preferPrimary } from '../leader/prefer.js';
 import { spreadPasswords } from '../passwords/spread-passwords.js';
 import { enforceSettings } from '../settings/enforce-settings.js';
 import { applyTls } from '../tls/apply.js';
@@ -53,6 +54,8 @@ export const steps: readonly Step[] = [
   { name: 'restarts', hooks: ['join'], run: restarts },
   // a roll alone does not run Join
   { name: 'extensions', hooks: ['join', 'version'], run: extensions },
+  // Join has it too, so that what depends on the cluster begins after the switchover
+  { name: 'preference', hooks: ['join', 'version'], run: preferPrimary },
   { name: 'catalog', hooks: ['catalog'], run: catalog },
   // Join has it too, because restored data may have other certificates than the rules that came with it
   { name: 'certificates', hooks: ['join', 'catalog'], run: enforceCertificates },

@@ -15,6 +15,7 @@ import { hookAddress, hookAt, type HookName } from '../../../cluster/hooks.js';
 import { onMachine } from '../../../cluster/hosts.js';
 import { settingTriggers } from '../../../cluster/join-triggers.js';
 import { markerAddress } from '../../../cluster/marker.js';
+import { placementTriggers } from '../../../cluster/preferred-primary.js';
 import { definitionLabel, maximumNodes, volumeName } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../preflight/guards.js';
 import type { Container } from '../../access/docker.js';
@@ -218,7 +219,13 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
   version: (_declared, { version, containers, applied, finished }) => {
     if (version === undefined) return undefined;
     const ids = containers.map(({ id }) => id).join(',');
-    return { triggers: { version, containers: ids, ...(applied && { declaration: finished }) } };
+    return {
+      triggers: {
+        version,
+        containers: ids,
+        ...(applied && { declaration: finished, ...placementTriggers(applied.cluster) }),
+      },
+    };
   },
   veto: asDeclared,
   teardown: asDeclared,

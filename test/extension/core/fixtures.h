@@ -149,6 +149,7 @@ fill_state(PgraftState *state)
 		apply_config(state, "cluster_name", value);
 	apply_config(state, "group_id", INCARNATION_B);
 	state->candidate = INT32_MAX;
+	state->preference.nodes = PGRAFT_NODE(PGRAFT_MAX_NODES);
 }
 
 #endif

@@ -188,7 +188,7 @@ TEST(the_same_is_refused_when_it_comes_in)
 	CHECK(!decode(size, &received));
 	sent = ack(PGRAFT_REPORT_ENTRIES);
 	size = encode(&sent);
-	bytes[42] = 8; /* flags */
+	bytes[42] = 16; /* flags */
 	CHECK(!decode(size, &received));
 	encode(&sent);
 	bytes[43] = PGRAFT_REPORT_ENTRIES + 1;

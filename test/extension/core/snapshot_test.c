@@ -196,7 +196,7 @@ TEST(a_snapshot_of_another_kind_or_version_is_rejected_with_the_reason)
 
 	small_state(&state);
 	size = pgraft_snapshot_encode(&state, encoded, sizeof(encoded));
-	encoded[4] = 3;
+	encoded[4] = 4;
 	CHECK(!decode_exactly(encoded, size, &why));
 	CHECK_TEXT(why, "the snapshot has an unknown version");
 	encoded[4] = 0;

@@ -64,7 +64,7 @@ const refusedHere: readonly Row[] = [
     {
       code: undefinedObject,
       message: 'unrecognized cluster setting "colour"',
-      hint: 'The settings are cluster_name and failover_enabled.',
+      hint: 'The settings are cluster_name, failover_enabled and preferred_primary.',
     },
   ],
   valueRefused('cluster_name', "''", '', 'A cluster name has 1 to 255 bytes, and this has 0.'),

@@ -10,9 +10,17 @@ const cache = fileURLToPath(new URL('../../../node_modules/.cache/pgraft-data', 
 
 /** layout.c needs PostgreSQL's headers, and is part of no program. */
 const files = [
-  ...['history_file', 'cluster_spec', 'codec', 'events', 'position', 'promotions', 'rejoin_file', 'text_writer'].map(
-    (name) => `core/${name}.c`,
-  ),
+  ...[
+    'history_file',
+    'cluster_spec',
+    'codec',
+    'events',
+    'position',
+    'preference',
+    'promotions',
+    'rejoin_file',
+    'text_writer',
+  ].map((name) => `core/${name}.c`),
   'net/files.c',
   ...readdirSync(join(source, 'tools'))
     .filter((name) => name.endsWith('.c') && name !== 'layout.c')

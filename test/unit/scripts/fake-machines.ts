@@ -35,6 +35,12 @@ export function machinesIn(states: States): MachineView[] {
   );
 }
 
+/** Machines from 1 on, each in the zone of its letter. */
+export function machinesAcross(zones: string, states: States = {}): MachineView[] {
+  const all = Object.fromEntries(Array.from(zones, (_, index) => [index + 1, 'active' as const]));
+  return machinesIn({ ...all, ...states }).map((machine) => ({ ...machine, zone: zones.charAt(machine.id - 1) }));
+}
+
 export const threeMachines = machinesIn(three);
 
 /** The hook input that settings give. */

@@ -203,4 +203,22 @@ decode_error(const char **why, const char *reason)
 	return false;
 }
 
+/* The last field of an entry or a message.  OTHER is left out, as in the versions that had no cause. */
+static inline void
+pgraft_put_cause(ByteWriter *w, PgraftTransferCause cause)
+{
+	if (cause != PGRAFT_TRANSFER_OTHER)
+		put_u8(w, (uint8_t) cause);
+}
+
+/* Leaves any other byte unread, so that it counts as a trailing one. */
+static inline PgraftTransferCause
+pgraft_get_cause(ByteReader *r)
+{
+	if (r->failed || r->pos == r->size ||
+		(r->buf[r->pos] != PGRAFT_TRANSFER_MANUAL && r->buf[r->pos] != PGRAFT_TRANSFER_RETURN))
+		return PGRAFT_TRANSFER_OTHER;
+	return (PgraftTransferCause) get_u8(r);
+}
+
 #endif

@@ -9,7 +9,8 @@
  *		RECORD, RECOVERED	u16 n_entries, n_entries times
  *				(u64 term, i32 node_id, u32 timeline, u32 parent, u64 fork_lsn)
  *		EVENT	i32 type, string detail
- *		INTENT, LEADER, REMOVED, TRANSFER	nothing
+ *		TRANSFER	u8 cause, unless that is 0
+ *		INTENT, LEADER, REMOVED	nothing
  *
  * The codec checks only the format.  The state machine of every server decides whether an entry makes sense.
  */
@@ -67,10 +68,12 @@ put_payload(ByteWriter *w, const PgraftEntry *entry)
 			put_u32(w, (uint32_t) entry->u.event.type);
 			put_string(w, entry->u.event.detail, sizeof(entry->u.event.detail));
 			break;
+		case PGRAFT_ENTRY_TRANSFER:
+			pgraft_put_cause(w, entry->u.cause);
+			break;
 		case PGRAFT_ENTRY_INTENT:
 		case PGRAFT_ENTRY_LEADER:
 		case PGRAFT_ENTRY_REMOVED:
-		case PGRAFT_ENTRY_TRANSFER:
 			break;
 	}
 }
@@ -129,10 +132,12 @@ get_payload(ByteReader *r, PgraftEntry *entry)
 			entry->u.event.type = get_i32(r);
 			get_string(r, entry->u.event.detail, sizeof(entry->u.event.detail));
 			break;
+		case PGRAFT_ENTRY_TRANSFER:
+			entry->u.cause = pgraft_get_cause(r);
+			break;
 		case PGRAFT_ENTRY_INTENT:
 		case PGRAFT_ENTRY_LEADER:
 		case PGRAFT_ENTRY_REMOVED:
-		case PGRAFT_ENTRY_TRANSFER:
 			break;
 	}
 }

@@ -51,6 +51,7 @@ typedef struct PgraftEntry
 			int32_t type; /* PgraftEventType */
 			char detail[PGRAFT_DETAIL_SIZE];
 		} event;
+		PgraftTransferCause cause; /* TRANSFER */
 	} u;
 } PgraftEntry;
 

@@ -6,6 +6,7 @@
  *	 INVITE		string group_id, u64 index, string incarnation
  *	 REMOVED	string group_id, u64 index
  *	 REQUEST	u8 kind, i32 node_id, then SET_CONFIG: string key, string value; ADD_NODE: string address;
+ *				TRANSFER: u8 cause, unless that is 0;
  *				EVENT: i64 at_ms, u64 term, i32 event_type, string value
  *	 OUTCOME	u8 code, u64 index, u8 leader_id, string message, string hint
  *
@@ -133,8 +134,10 @@ put_request(ByteWriter *w, const PgraftRequest *request)
 			put_u32(w, (uint32_t) request->event_type);
 			put_string(w, request->value, sizeof(request->value));
 			break;
-		case PGRAFT_REQUEST_REMOVE_NODE:
 		case PGRAFT_REQUEST_TRANSFER:
+			pgraft_put_cause(w, request->cause);
+			break;
+		case PGRAFT_REQUEST_REMOVE_NODE:
 			break;
 	}
 }
@@ -166,8 +169,10 @@ get_request(ByteReader *r, PgraftRequest *request)
 			request->event_type = get_i32(r);
 			get_string(r, request->value, sizeof(request->value));
 			break;
-		case PGRAFT_REQUEST_REMOVE_NODE:
 		case PGRAFT_REQUEST_TRANSFER:
+			request->cause = pgraft_get_cause(r);
+			break;
+		case PGRAFT_REQUEST_REMOVE_NODE:
 			break;
 	}
 }

@@ -6,7 +6,7 @@
  *	 HEARTBEAT	u64 promotion_term, u64 flush_lsn, u64 oldest_lsn, u8 rejoin_node, u64 commit_index,
  *			u8 n_progress, n_progress times (u8 node_id, u64 match_index, i64 heard_ms, i64 lag_bytes)
  *	 ACK	u64 term of the report; unless that is 0: u64 end_lsn, u8 flags, u8 n_entries,
- *			n_entries times a promotion (bytes.h)
+ *			n_entries times a promotion (bytes.h), and with FLAG_SLOTS u32 slots
  *	 ABSENT	nothing
  *	 and the others as in peer_membership.c, peer_rows.c and peer_past.c
  *
@@ -24,7 +24,8 @@
 #define FLAG_INCOMPLETE	  1
 #define FLAG_WANTS_REJOIN 2
 #define FLAG_LOW_ON_DISK  4
-#define ALL_FLAGS		  7
+#define FLAG_SLOTS		  8
+#define ALL_FLAGS		  15
 
 static bool
 report_in_range(const PgraftReport *report)
@@ -89,7 +90,7 @@ static uint8_t
 flags_of(const PgraftReport *report)
 {
 	return (uint8_t) ((report->incomplete ? FLAG_INCOMPLETE : 0) | (report->wants_rejoin ? FLAG_WANTS_REJOIN : 0) |
-					  (report->low_on_disk ? FLAG_LOW_ON_DISK : 0));
+					  (report->low_on_disk ? FLAG_LOW_ON_DISK : 0) | (report->slots != 0 ? FLAG_SLOTS : 0));
 }
 
 static void
@@ -103,6 +104,8 @@ put_report(ByteWriter *w, const PgraftReport *report)
 	put_u8(w, (uint8_t) report->n_entries);
 	for (int i = 0; i < report->n_entries; i++)
 		pgraft_put_promotion(w, &report->entries[i]);
+	if (report->slots != 0)
+		put_u32(w, report->slots);
 }
 
 static void
@@ -174,6 +177,11 @@ get_report(ByteReader *r, PgraftReport *report)
 	}
 	for (int i = 0; i < report->n_entries; i++)
 		pgraft_get_promotion(r, &report->entries[i]);
+	if ((flags & FLAG_SLOTS) == 0)
+		return;
+	report->slots = get_u32(r);
+	if (report->slots == 0)
+		r->failed = true;
 }
 
 static void
@@ -280,7 +288,8 @@ bool
 pgraft_report_equal(const PgraftReport *a, const PgraftReport *b)
 {
 	if (a->term != b->term || a->end_lsn != b->end_lsn || a->incomplete != b->incomplete ||
-		a->wants_rejoin != b->wants_rejoin || a->low_on_disk != b->low_on_disk || a->n_entries != b->n_entries)
+		a->wants_rejoin != b->wants_rejoin || a->low_on_disk != b->low_on_disk || a->slots != b->slots ||
+		a->n_entries != b->n_entries)
 		return false;
 	for (int i = 0; i < a->n_entries; i++)
 		if (!entries_equal(&a->entries[i], &b->entries[i]))

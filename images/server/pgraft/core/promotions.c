@@ -106,6 +106,7 @@ pgraft_apply_record(PgraftState *state, const PgraftEntry *entry)
 	}
 	set_history(state, entries, n);
 	state->candidate = 0;
+	pgraft_preference_promoted(&state->preference, newest == NULL ? 0 : newest->node_id, entry);
 	(void) snprintf(detail, sizeof(detail),
 					"node %" PRId32 " is the primary on timeline %" PRIu32 ", which leaves timeline %" PRIu32
 					" at %" PRIX32 "/%" PRIX32,

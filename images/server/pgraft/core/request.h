@@ -27,6 +27,7 @@ typedef struct PgraftRequest
 	char key[PGRAFT_NAME_SIZE];		   /* SET_CONFIG */
 	char value[PGRAFT_VALUE_SIZE];	   /* SET_CONFIG; EVENT: its detail */
 	char address[PGRAFT_ADDRESS_SIZE]; /* ADD: host:port of Raft */
+	PgraftTransferCause cause;		   /* TRANSFER */
 	int64_t at_ms;					   /* EVENT: Unix time */
 	uint64_t term;					   /* EVENT */
 	int32_t event_type;				   /* EVENT: PgraftEventType */

@@ -89,10 +89,19 @@ config_valid(const char *key, const char *value, PgraftOutcome *outcome)
 		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_INVALID, "It is true or false.",
 													  "failover_enabled cannot be \"%s\"", value));
 	}
+	if (strcmp(key, PGRAFT_PREFERENCE_KEY) == 0)
+	{
+		PgraftNodeSet nodes;
+
+		if (pgraft_preference_parse(value, &nodes))
+			return true;
+		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_INVALID, PGRAFT_PREFERENCE_HINT,
+													  PGRAFT_PREFERENCE_KEY " cannot be \"%s\"", value));
+	}
 	if (strcmp(key, "cluster_name") != 0)
-		return request_refuse(outcome,
-							  pgraft_outcome(PGRAFT_OUTCOME_INVALID, "There are cluster_name and failover_enabled.",
-											 "there is no setting \"%s\"", key));
+		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_INVALID,
+													  "There are cluster_name, failover_enabled and preferred_primary.",
+													  "there is no setting \"%s\"", key));
 	if (value[0] != '\0' && !has_control_characters(value))
 		return true;
 	return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_INVALID, "It is text of 1 to 255 bytes.",

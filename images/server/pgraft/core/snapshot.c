@@ -7,7 +7,10 @@
  *		u8 n_members, n_members times (i32 node_id, u16 postgres_port, string name, string incarnation),
  *		u16 n_promotions, n_promotions times a promotion as in an entry, the history likewise,
  *		u16 n_events, n_events times (i64 at_ms, u64 term, i32 node_id, i32 type, string detail),
- *		since version 2: string group_id, i32 candidate
+ *		since version 2: string group_id, i32 candidate,
+ *		in version 3: u16 preferred nodes, u8 rests, u8 returns, u8 cause, i64 since_ms
+ *
+ * Version 3 is written only while a server is preferred, so that older servers can read the snapshots during an update.
  *
  * The same invariants are checked on the way out and on the way in, so that what was written can be read, and what was
  * read is a state that the state machine could have made.
@@ -19,12 +22,14 @@
 #include "core/cluster_spec.h"
 
 #define SNAPSHOT_MAGIC	 0x53524750 /* "PGRS" */
-#define SNAPSHOT_VERSION 2
+#define SNAPSHOT_VERSION 3
+#define PLAIN_VERSION	 2
 #define OLDEST_VERSION	 1
 #define HEADER_SIZE		 (4 + 2 + 4)
 
 #define STRING_MAX_SIZE(field_size) (2 + (field_size) -1)
 #define MEMBER_MAX_SIZE				(4 + 2 + STRING_MAX_SIZE(PGRAFT_NAME_SIZE) + STRING_MAX_SIZE(PGRAFT_INCARNATION_SIZE))
+#define PREFERENCE_BYTES			(2 + 1 + 1 + 1 + 8)
 #define EVENT_MAX_SIZE				(8 + 8 + 4 + 4 + STRING_MAX_SIZE(PGRAFT_DETAIL_SIZE))
 
 size_t
@@ -32,7 +37,7 @@ pgraft_snapshot_max_size(void)
 {
 	return HEADER_SIZE + STRING_MAX_SIZE(PGRAFT_VALUE_SIZE) + 1 + 1 + PGRAFT_MAX_NODES * MEMBER_MAX_SIZE +
 		   2 * (2 + PGRAFT_MAX_PROMOTIONS * PGRAFT_PROMOTION_BYTES) + 2 + PGRAFT_MAX_EVENTS * EVENT_MAX_SIZE +
-		   STRING_MAX_SIZE(PGRAFT_GROUP_SIZE) + 4;
+		   STRING_MAX_SIZE(PGRAFT_GROUP_SIZE) + 4 + PREFERENCE_BYTES;
 }
 
 static bool
@@ -62,7 +67,7 @@ state_in_order(const PgraftState *state)
 {
 	size_t group_length = bounded_length(state->group_id, sizeof(state->group_id));
 
-	if (state->candidate < 0 || group_length == sizeof(state->group_id))
+	if (state->candidate < 0 || !pgraft_preference_valid(&state->preference) || group_length == sizeof(state->group_id))
 		return false;
 	if (group_length > 0 && !pgraft_incarnation_valid(state->group_id))
 		return false;
@@ -84,6 +89,16 @@ put_promotions(ByteWriter *w, const PgraftPromotion *promotions, int n)
 	put_u16(w, (uint16_t) n);
 	for (int i = 0; i < n; i++)
 		pgraft_put_promotion(w, &promotions[i]);
+}
+
+static void
+put_preference(ByteWriter *w, const PgraftPreference *preference)
+{
+	put_u16(w, preference->nodes);
+	put_u8(w, preference->rests ? 1 : 0);
+	put_u8(w, preference->returns);
+	put_u8(w, (uint8_t) preference->cause);
+	put_u64(w, (uint64_t) preference->since_ms);
 }
 
 static void
@@ -116,6 +131,8 @@ put_state(ByteWriter *w, const PgraftState *state)
 	}
 	put_string(w, state->group_id, sizeof(state->group_id));
 	put_u32(w, (uint32_t) state->candidate);
+	if (state->preference.nodes != 0)
+		put_preference(w, &state->preference);
 }
 
 /* Returns the number of bytes written; 0 if they do not fit or the state breaks an invariant. */
@@ -132,7 +149,7 @@ pgraft_snapshot_encode(const struct PgraftState *state, uint8_t *buf, size_t siz
 	if (body.failed)
 		return 0;
 	put_u32(&header, SNAPSHOT_MAGIC);
-	put_u16(&header, SNAPSHOT_VERSION);
+	put_u16(&header, state->preference.nodes != 0 ? SNAPSHOT_VERSION : PLAIN_VERSION);
 	put_u32(&header, pgraft_crc32(body.buf, body.pos));
 	return HEADER_SIZE + body.pos;
 }
@@ -183,6 +200,21 @@ get_events(ByteReader *r, PgraftState *state)
 }
 
 static void
+get_preference(ByteReader *r, PgraftPreference *preference)
+{
+	uint8_t rests;
+
+	preference->nodes = get_u16(r);
+	rests = get_u8(r);
+	preference->rests = rests == 1;
+	preference->returns = get_u8(r);
+	preference->cause = (PgraftTransferCause) get_u8(r);
+	preference->since_ms = (int64_t) get_u64(r);
+	if (preference->nodes == 0 || rests > 1 || !pgraft_preference_valid(preference))
+		r->failed = true;
+}
+
+static void
 get_state(ByteReader *r, uint16_t version, PgraftState *state)
 {
 	uint8_t failover_enabled;
@@ -200,6 +232,8 @@ get_state(ByteReader *r, uint16_t version, PgraftState *state)
 		return;
 	get_string(r, state->group_id, sizeof(state->group_id));
 	state->candidate = get_i32(r);
+	if (version > PLAIN_VERSION)
+		get_preference(r, &state->preference);
 }
 
 static bool

@@ -45,7 +45,7 @@ apply_config(PgraftState *state, const PgraftEntry *entry)
 		state->failover_enabled = true;
 	else if (strcmp(key, "failover_enabled") == 0 && strcmp(value, "false") == 0)
 		state->failover_enabled = false;
-	else
+	else if (strcmp(key, PGRAFT_PREFERENCE_KEY) != 0 || !pgraft_preference_set(&state->preference, entry))
 		return false;
 	(void) snprintf(detail, sizeof(detail), "%s = \"%s\"", key, value);
 	pgraft_add_event(state, entry, PGRAFT_EVENT_CONFIG_CHANGED, detail);
@@ -132,7 +132,9 @@ apply_transfer(PgraftState *state, const PgraftEntry *entry)
 	if (entry->node_id <= 0)
 		return false;
 	state->candidate = entry->node_id;
-	(void) snprintf(detail, sizeof(detail), "leadership was asked to go to node %" PRId32, entry->node_id);
+	pgraft_preference_transferred(&state->preference, entry);
+	(void) snprintf(detail, sizeof(detail), "leadership was asked to go to node %" PRId32 "%s", entry->node_id,
+					entry->u.cause == PGRAFT_TRANSFER_RETURN ? ", the preferred primary" : "");
 	pgraft_add_event(state, entry, PGRAFT_EVENT_TRANSFER, detail);
 	return true;
 }

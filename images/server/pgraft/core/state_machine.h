@@ -8,6 +8,7 @@
 #define PGRAFT_STATE_MACHINE_H
 
 #include "core/codec.h"
+#include "core/preference.h"
 #include "core/types.h"
 
 typedef struct PgraftState
@@ -16,6 +17,7 @@ typedef struct PgraftState
 	char group_id[PGRAFT_GROUP_SIZE]; /* "": not known yet; set once */
 	bool failover_enabled;
 	int32_t candidate; /* of the newest TRANSFER, until the next record; 0: none */
+	PgraftPreference preference;
 	int n_members;
 	PgraftMember members[PGRAFT_MAX_NODES];
 	int n_promotions;
@@ -37,8 +39,8 @@ extern void pgraft_state_init(PgraftState *state);
  * RECORD fills in the timeline, parent and fork of its intent, and of earlier intents in its history whose server
  * crashed before the record.  Its entries become the history.  It must be newer than the last record.
  * MEMBER adds or replaces a member by node_id.
- * CONFIG sets cluster_name (any text that fits), failover_enabled ("true" or "false") or group_id (32 hex digits, only
- * once, and without an event).  Other keys are rejected.
+ * CONFIG sets cluster_name (any text that fits), failover_enabled ("true" or "false"), preferred_primary (preference.h)
+ * or group_id (32 hex digits, only once, and without an event).  Other keys are rejected.
  * LEADER and EVENT only add the event.
  * REMOVED forgets a member, which must be known.
  * TRANSFER sets the candidate until the next RECORD.

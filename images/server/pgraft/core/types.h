@@ -67,6 +67,7 @@ typedef struct PgraftReport
 	bool incomplete;   /* this is only a last known position: counted, but never promoted (R3) */
 	bool wants_rejoin; /* it must stop to have its data rewound or cloned */
 	bool low_on_disk;  /* nearly full: a primary that runs out of space does not transfer to it (R21) */
+	uint32_t slots;	   /* a preferred standby: hash of the logical slots of which it has a copy (R43); 0: none */
 	int n_entries;
 	PgraftPromotion entries[PGRAFT_REPORT_ENTRIES]; /* the end of its promotion history, oldest first */
 } PgraftReport;
@@ -92,6 +93,14 @@ typedef struct PgraftHeartbeat
 	int n_progress;
 	PgraftProgress progress[PGRAFT_MAX_NODES];
 } PgraftHeartbeat;
+
+/* Why leadership is transferred.  It is OTHER unless a server is preferred (preference.h). */
+typedef enum PgraftTransferCause
+{
+	PGRAFT_TRANSFER_OTHER = 0,
+	PGRAFT_TRANSFER_MANUAL = 1,
+	PGRAFT_TRANSFER_RETURN = 2
+} PgraftTransferCause;
 
 typedef enum PgraftEventType
 {

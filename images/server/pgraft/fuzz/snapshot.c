@@ -1,6 +1,6 @@
 /*
  * snapshot.c
- *	  Fuzzes a snapshot.  An accepted snapshot of the current version must encode to the same bytes.
+ *	  Fuzzes a snapshot.  An accepted snapshot of a version that is still written must encode to the same bytes.
  *
  * Input: a version byte and a body, for which a valid header is generated; or 0 and a complete snapshot.
  */
@@ -9,12 +9,12 @@
 #include "core/bytes.h"
 #include "core/state_machine.h"
 
-#define MAGIC		   0x53524750
-#define NEWEST_VERSION 2
-#define HEADER_SIZE	   10
+#define MAGIC		  0x53524750
+#define FIRST_WRITTEN 2
+#define HEADER_SIZE	  10
 
 static void
-check(const uint8_t *snapshot, size_t size, bool newest)
+check(const uint8_t *snapshot, size_t size, bool written)
 {
 	static PgraftState state;
 	static PgraftState initial;
@@ -32,7 +32,7 @@ check(const uint8_t *snapshot, size_t size, bool newest)
 	HOLDS(again != NULL);
 	n = pgraft_snapshot_encode(&state, again, pgraft_snapshot_max_size());
 	HOLDS(n > 0);
-	HOLDS(!newest || (n == size && memcmp(again, snapshot, n) == 0));
+	HOLDS(!written || (n == size && memcmp(again, snapshot, n) == 0));
 	HOLDS(pgraft_snapshot_decode(again, n, &state, &why));
 	free(again);
 }
@@ -49,7 +49,7 @@ check_body(FuzzInput body, uint8_t version)
 	put_u16(&w, version);
 	put_u32(&w, pgraft_crc32(body.data, body.size));
 	put_bytes(&w, body.data, body.size);
-	check(snapshot, size, version == NEWEST_VERSION);
+	check(snapshot, size, version >= FIRST_WRITTEN);
 	free(snapshot);
 }
 
@@ -60,7 +60,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	uint8_t version = take_u8(&in);
 
 	if (version == 0)
-		check(in.data, in.size, in.size > 4 && in.data[4] == NEWEST_VERSION);
+		check(in.data, in.size, in.size > 4 && in.data[4] >= FIRST_WRITTEN);
 	else
 		check_body(in, version);
 	return 0;

@@ -35,6 +35,7 @@ pgraft_logical_slots(void)
 			.failover = slot->data.failover,
 			.synced = slot->data.synced,
 			.persistent = slot->data.persistency == RS_PERSISTENT,
+			.temporary = slot->data.persistency == RS_TEMPORARY,
 			.invalidated = slot->data.invalidated != RS_INVAL_NONE,
 			.active = slot->active_pid != 0,
 		};

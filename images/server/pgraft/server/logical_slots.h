@@ -16,6 +16,7 @@ typedef struct PgraftLogicalSlot
 	bool failover;
 	bool synced; /* it was made as a copy of a primary's slot */
 	bool persistent;
+	bool temporary; /* it ends with its process */
 	bool invalidated;
 	bool active;
 } PgraftLogicalSlot;

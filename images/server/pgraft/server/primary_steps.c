@@ -365,6 +365,7 @@ pgraft_step_serve(PgraftTick *tick, uint64_t term)
 	if (tick->fork_unsaved)
 		pgraft_history_save(&tick->history);
 	tick->fork_unsaved = false;
+	pgraft_step_return(tick);
 	tick->busy |= pgraft_step_prepare_switchover(tick);
 	if (!pgraft_wal_is_held())
 		tick->busy |= pgraft_step_throttle(tick);

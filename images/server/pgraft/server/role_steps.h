@@ -72,6 +72,7 @@ typedef struct PgraftTick
 	int32_t switchover_to; /* requested candidate; 0: none */
 	uint64 switchover_serial;
 	PgraftSwitchover switchover;
+	PgraftReturnWatch return_watch;
 	int64_t disk_switchover_ms;	   /* last switchover request for lack of disk space */
 	bool slow_retry;			   /* disk nearly full: a restarted stream would fail again */
 	int64_t kept_wal_ms;		   /* a standby last moved its members' slots */
@@ -174,6 +175,14 @@ extern void pgraft_step_upkeep(PgraftTick *tick);
 /* disk_space.c: on every server; and on the primary. */
 extern void pgraft_watch_disk_space(PgraftTick *tick);
 extern void pgraft_step_disk_switchover(PgraftTick *tick);
+
+/* preferred_return.c: on a following standby; on every server, once tick->due is set; and on the primary. */
+extern void pgraft_report_slots(PgraftTick *tick);
+extern void pgraft_watch_return(PgraftTick *tick, const PgraftView *view);
+extern void pgraft_step_return(PgraftTick *tick);
+
+/* Is the switchover to node_id a return, and have the logical slots changed since it was due? */
+extern bool pgraft_return_loses_slot(const PgraftTick *tick, int32_t node_id);
 
 /* fit.c: how this server's data fits the history of the newest record; only when frozen. */
 extern PgraftFit pgraft_compute_fit(PgraftTick *tick);

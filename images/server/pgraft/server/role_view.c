@@ -116,6 +116,7 @@ pgraft_role_decide(PgraftTick *tick)
 	tick->stalled_ms = view.stalled_ms = stalled_ms(&view, due.action);
 	if (due.action == PGRAFT_SERVE)
 		pgraft_watch_confirmations(tick, &view);
+	pgraft_watch_return(tick, &view);
 	tick->unconfirmed_ms = view.confirmations.missing_ms;
 	return view.stalled_ms == 0 && tick->unconfirmed_ms == 0 ? due : pgraft_decide(&view);
 }

@@ -16,6 +16,7 @@
 #include "core/hang.h"
 #include "core/policy.h"
 #include "core/request.h"
+#include "core/return_policy.h"
 #include "core/state_machine.h"
 #include "net/status.h"
 
@@ -31,6 +32,7 @@ typedef struct PgraftRoleStatus
 	bool sync_in_force;
 	int32_t rejoin_node;			 /* primary: the server that may stop to rejoin, 0: none */
 	uint64_t oldest_lsn;			 /* primary: start of its oldest WAL, refreshed periodically */
+	PgraftReturn preferred_return;	 /* primary: how far the return to a preferred server is */
 	char message[PGRAFT_VALUE_SIZE]; /* why it cannot perform its role; "" if it can */
 } PgraftRoleStatus;
 
@@ -87,7 +89,8 @@ typedef struct PgraftMailbox
 #define PGRAFT_CLIENT_MAILBOXES	  8
 #define PGRAFT_EVENT_MAILBOX	  PGRAFT_CLIENT_MAILBOXES		/* event_queue.c */
 #define PGRAFT_SWITCHOVER_MAILBOX (PGRAFT_CLIENT_MAILBOXES + 1) /* disk_space.c */
-#define PGRAFT_MAILBOXES		  (PGRAFT_CLIENT_MAILBOXES + 2)
+#define PGRAFT_RETURN_MAILBOX	  (PGRAFT_CLIENT_MAILBOXES + 2) /* preferred_return.c */
+#define PGRAFT_MAILBOXES		  (PGRAFT_CLIENT_MAILBOXES + 3)
 
 /* Capacity for events that the role worker has not saved yet (event_queue.h). */
 #define PGRAFT_NOTES 16

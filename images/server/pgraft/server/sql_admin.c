@@ -15,6 +15,7 @@
 
 #include "core/cluster_spec.h"
 #include "server/mailbox.h"
+#include "server/preference_settings.h"
 #include "server/shared.h"
 #include "server/sql_text.h"
 
@@ -143,6 +144,16 @@ set_failover_enabled(PgraftRequest *request, const char *value)
 	strlcpy(request->value, enabled ? "true" : "false", sizeof request->value);
 }
 
+static void
+set_preferred_primary(PgraftRequest *request, const char *value)
+{
+	PgraftNodeSet nodes;
+
+	if (!pgraft_preference_parse(value, &nodes))
+		refuse_value(PGRAFT_PREFERENCE_KEY, value, PGRAFT_PREFERENCE_HINT);
+	pgraft_preference_format(nodes, request->value);
+}
+
 Datum
 pgraft_set_config(PG_FUNCTION_ARGS)
 {
@@ -157,10 +168,12 @@ pgraft_set_config(PG_FUNCTION_ARGS)
 		set_cluster_name(&request, value);
 	else if (strcmp(key, "failover_enabled") == 0)
 		set_failover_enabled(&request, value);
+	else if (strcmp(key, PGRAFT_PREFERENCE_KEY) == 0)
+		set_preferred_primary(&request, value);
 	else
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
 				errmsg("unrecognized cluster setting \"%s\"", pgraft_excerpt(key)),
-				errhint("The settings are cluster_name and failover_enabled."));
+				errhint("The settings are cluster_name, failover_enabled and preferred_primary."));
 	strlcpy(request.key, key, sizeof request.key);
 	pgraft_mailbox_call(&request);
 	PG_RETURN_BOOL(true);
@@ -233,6 +246,7 @@ pgraft_transfer_leadership(PG_FUNCTION_ARGS)
 	PgraftRequest request;
 
 	begin_request(&request, PGRAFT_REQUEST_TRANSFER);
+	request.cause = pgraft_session_transfer_cause();
 	if (!PG_ARGISNULL(0))
 		request.node_id = node_id_argument(fcinfo);
 	pgraft_mailbox_call(&request);

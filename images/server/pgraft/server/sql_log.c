@@ -42,16 +42,20 @@ pgraft_get_config(PG_FUNCTION_ARGS)
 {
 	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
 	char cluster_name[PGRAFT_VALUE_SIZE];
+	char preferred[PGRAFT_PREFERENCE_SIZE];
 	bool failover_enabled;
 
 	pgraft_require_shared();
 	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
 	strlcpy(cluster_name, pgraft_shared->state.cluster_name, sizeof cluster_name);
 	failover_enabled = pgraft_shared->state.failover_enabled;
+	pgraft_preference_format(pgraft_shared->state.preference.nodes, preferred);
 	LWLockRelease(pgraft_shared->lock);
 	InitMaterializedSRF(fcinfo, 0);
 	put_setting(result, "cluster_name", cluster_name);
 	put_setting(result, "failover_enabled", failover_enabled ? "true" : "false");
+	if (preferred[0] != '\0')
+		put_setting(result, PGRAFT_PREFERENCE_KEY, preferred);
 	return (Datum) 0;
 }
 

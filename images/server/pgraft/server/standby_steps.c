@@ -419,6 +419,7 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 			pgraft_keep_wal_like_primary(tick);
 			pgraft_slots_drop_of_clones(NULL);
 			sync_slots = pgraft_logical_replication && pgraft_slot_copies_tick();
+			pgraft_report_slots(tick);
 		}
 	}
 	if (!follow_conf(tick, node_id, term, &conf))

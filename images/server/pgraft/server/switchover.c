@@ -170,6 +170,13 @@ pgraft_step_prepare_switchover(PgraftTick *tick)
 	}
 	if (switchover->stage == PGRAFT_SWITCHOVER_DRAIN)
 		drain(switchover, name);
+
+	/* Once WAL is held, no slot can be created. */
+	if (switchover->stage == PGRAFT_SWITCHOVER_END_STREAMS && pgraft_return_loses_slot(tick, switchover->to))
+	{
+		abort_switchover(switchover, "it has no copy of a logical slot");
+		return false;
+	}
 	if (switchover->stage == PGRAFT_SWITCHOVER_END_STREAMS)
 		end_other_streams(switchover, name);
 	if (switchover->stage == PGRAFT_SWITCHOVER_CATCH_UP)

@@ -27,6 +27,8 @@ export interface World {
   /** Of pgraft-cluster. @default 0.2.0 */
   readonly version?: string;
   readonly protectData?: boolean;
+  /** The triggers of placementTriggers(). */
+  readonly placement?: Readonly<Record<string, string | undefined>>;
   readonly beginEmpty?: string;
   readonly logicalReplication?: boolean;
   readonly backup?: BackupSettings;
@@ -257,6 +259,7 @@ function resourcesOf(world: World): Resources {
     version: world.version ?? '0.2.0',
     declaration: JSON.stringify([wanted, settings]),
     containers: ids.map((id) => `c0ffee0${id}`).join(','),
+    ...world.placement,
   };
   resources.set('terraform_data.version', hook({ hook: 'version', prefix }, versioned));
   return resources;

@@ -312,7 +312,7 @@ run_job(Job *job)
 																				  : pgraft_best_candidate(&view);
 	if (candidate != 0)
 	{
-		pgraft_transfer_begin(candidate);
+		pgraft_transfer_begin(candidate, request->cause);
 		return;
 	}
 	outcome = pgraft_outcome(PGRAFT_OUTCOME_STATE, "Wait until another voter streams and has caught up.",

@@ -56,13 +56,14 @@ set_state(TransferState state)
 }
 
 static void
-propose(int32_t to, PgraftProposalDone done)
+propose(int32_t to, PgraftTransferCause cause, PgraftProposalDone done)
 {
 	static PgraftEntry entry;
 
 	memset(&entry, 0, sizeof entry);
 	entry.type = PGRAFT_ENTRY_TRANSFER;
 	entry.node_id = to;
+	entry.u.cause = cause;
 	pgraft_log_propose(&entry, done, 0);
 }
 
@@ -78,7 +79,10 @@ is_begun(void)
 	return requested.state == TRANSFER_PROPOSED || requested.state == TRANSFER_PREPARING;
 }
 
-/* While failover is paused only the logged candidate may be promoted (R18), so make this server the candidate again. */
+/*
+ * While failover is paused only the logged candidate may be promoted (R18), so make this server the candidate again.
+ * That also takes back the cause, of an entry that may yet be committed.
+ */
 static void
 abort_transfer(const char *why)
 {
@@ -90,8 +94,7 @@ abort_transfer(const char *why)
 	set_state(TRANSFER_NONE);
 	if (primary_prepares)
 		pgraft_config->hooks.want_switchover(0);
-	if (pgraft_log_state()->candidate == requested.to)
-		propose(pgraft_config->self.node_id, NULL);
+	propose(pgraft_config->self.node_id, PGRAFT_TRANSFER_OTHER, NULL);
 	pgraft_config->hooks.log(outcome.message);
 	on_aborted(&outcome);
 }
@@ -111,13 +114,13 @@ transfer_committed(uint64_t unused, bool committed)
 }
 
 void
-pgraft_transfer_begin(int32_t to)
+pgraft_transfer_begin(int32_t to, PgraftTransferCause cause)
 {
 	set_state(TRANSFER_PROPOSED);
 	requested.to = to;
 	requested.term = pgraft_raft_term();
 	requested.since_ms = pgraft_now_ms();
-	propose(to, transfer_committed);
+	propose(to, cause, transfer_committed);
 }
 
 void

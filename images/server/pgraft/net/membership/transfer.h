@@ -22,7 +22,7 @@ extern void pgraft_transfer_init(uv_loop_t *loop, void (*aborted)(const PgraftOu
 extern void pgraft_transfer_tick(void);
 
 /* This server must be the leader, with no transfer in progress. */
-extern void pgraft_transfer_begin(int32_t to);
+extern void pgraft_transfer_begin(int32_t to, PgraftTransferCause cause);
 
 /* The primary could not be prepared for the transfer. */
 extern void pgraft_transfer_fail(const char *why);
