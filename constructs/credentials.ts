@@ -16,13 +16,15 @@ export interface CredentialsProps {
   readonly join: TerraformResource;
   /** Each run of this hook may change the poolers' URL. @default - there are no poolers */
   readonly poolers?: TerraformResource | undefined;
+  /** After it, the preferred primary leads. @default - none is preferred */
+  readonly leading?: TerraformResource | undefined;
 }
 
 export class Credentials extends Construct {
   readonly volume: string;
   readonly fqn: string;
 
-  constructor(scope: Construct, id: string, { context, join, poolers }: CredentialsProps) {
+  constructor(scope: Construct, id: string, { context, join, poolers, leading }: CredentialsProps) {
     super(scope, id);
     const { prefix } = context.cluster;
     this.volume = credentialsVolume(prefix);
@@ -43,7 +45,7 @@ export class Credentials extends Construct {
         join: join.getStringAttribute('id'),
         ...(poolers !== undefined && { poolers: poolers.getStringAttribute('id') }),
       },
-      dependsOn: [join, ...(poolers === undefined ? [] : [poolers]), ...volumes],
+      dependsOn: [join, ...[poolers, leading].flatMap((one) => one ?? []), ...volumes],
     });
     this.fqn = hook.fqn;
   }

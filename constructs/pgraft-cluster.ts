@@ -215,10 +215,13 @@ export class PgraftCluster extends Construct {
     const { identity } = new Marker(this, 'marker', { context, join, volumes, restores });
     const shielded = [teardown, ...serving, version, identity];
     new Protection(this, 'protection', { context, join, dropping, containers, shielded });
-    this.#declareCredentials = () => new Credentials(this, 'credentials', { context, join, poolers: poolers?.ready });
+    // Version ends with the switchover to a preferred primary, which would end the sessions of a dependent's migration
+    const leading = settings.preferredPrimary === undefined ? undefined : version;
+    const ready = { context, poolers: poolers?.ready, leading };
+    this.#declareCredentials = () => new Credentials(this, 'credentials', { ...ready, join });
     this.#declareRoleCredentials =
-      catalog && (() => new RoleCredentials(this, 'role-credentials', { context, catalog, poolers: poolers?.ready }));
-    this.fqn = (catalog ?? join).fqn;
+      catalog && (() => new RoleCredentials(this, 'role-credentials', { ...ready, catalog }));
+    this.fqn = (leading ?? catalog ?? join).fqn;
     this.servers = nodes.map(({ spec, container }) => ({
       container: spec.container,
       port: spec.postgresPort,

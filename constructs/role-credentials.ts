@@ -16,6 +16,8 @@ export interface RoleCredentialsProps {
   readonly catalog: TerraformResource;
   /** Each run of this hook may change the poolers' URL. @default - there are no poolers */
   readonly poolers?: TerraformResource | undefined;
+  /** After it, the preferred primary leads. @default - none is preferred */
+  readonly leading?: TerraformResource | undefined;
 }
 
 export class RoleCredentials extends Construct {
@@ -25,7 +27,7 @@ export class RoleCredentials extends Construct {
   /** By volume. */
   readonly #logins = new Map<string, RoleLogin>();
 
-  constructor(scope: Construct, id: string, { context, catalog, poolers }: RoleCredentialsProps) {
+  constructor(scope: Construct, id: string, { context, catalog, poolers, leading }: RoleCredentialsProps) {
     super(scope, id);
     this.#prefix = context.cluster.prefix;
     // one resource for all volumes of a machine, so that a lost machine's can be forgotten by a fixed address
@@ -49,7 +51,7 @@ export class RoleCredentials extends Construct {
           .map(({ friendlyUniqueId: name }) => `\${join(",", values(docker_volume.${name})[*].id)}`)
           .join(';'),
       },
-      dependsOn: [catalog, ...(poolers === undefined ? [] : [poolers]), ...this.#volumes],
+      dependsOn: [catalog, ...[poolers, leading].flatMap((one) => one ?? []), ...this.#volumes],
       environment: passingDeclared,
     });
   }

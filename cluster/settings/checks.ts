@@ -169,7 +169,9 @@ function tlsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given
   ];
 }
 
+/** Recorded hosts lack the machines that have gone, and must not keep a command from the cluster. */
 function preferenceMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  if (given.get('hosts')?.source.startsWith('cluster.json') === true) return [];
   const { preferredPrimary } = settings;
   const cause = preferredPrimary && whyNotPreferable({ ...clusterTopology(settings), preferredPrimary });
   return cause ? [mistake('preferredPrimary', preferredPrimary, given.get('preferredPrimary')?.source, cause)] : [];

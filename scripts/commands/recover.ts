@@ -77,7 +77,7 @@ export async function run(): Promise<number> {
     };
     const recovered = await recover(plan, cluster, { ...live, secrets }, report, settle);
     await settleCertificates(live, report);
-    await restorePreference(live, report);
+    await restorePreference(live, recovered, report);
     console.log(`\n${statusPage(recovered, paintFor(process.stdout))}\n`);
     return 0;
   };

@@ -27,7 +27,7 @@ export async function run(): Promise<number> {
       console.log(switchedSentence(switched));
       if (preferenceOf(switched.from)?.ids.includes(switched.to.id) === false)
         console.log(
-          `Leadership does not return to the preferred primary until the next deploy or ${commandName('start')}.`,
+          `Leadership does not return to the preferred primary until ${commandName('start')}, or a deploy that changes the cluster.`,
         );
       return 0;
     },

@@ -114,7 +114,6 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   const exporter = exporterSentence(companions);
   const tls = tlsChanges(plan, sentInState(plan) !== undefined);
   const version = versionsOf(plan);
-  const placement = placementOf(plan, nodes);
   // If hooks run without one of these changes, they belong to an interrupted deploy.
   const explained =
     deployed.length === 0 ||
@@ -126,8 +125,6 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     togglesRestore(plan) ||
     (plan.resources.get(markerAddress('begin-empty'))?.action ?? 'none') !== 'none' ||
     changesVersion({ version }) ||
-    placement.preferredPrimary !== undefined ||
-    placement.zones ||
     nodes.some(({ action }) => action !== 'none');
   return {
     any: changed,
@@ -150,7 +147,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     exporter,
     tls,
     version,
-    placement,
+    placement: placementOf(plan, nodes),
     unfinished: explained ? [] : createHooks(plan),
     hooks: hooksOf(plan),
     marker: markerIn(plan),
@@ -171,6 +168,8 @@ function versionsOf({ resources }: TerraformPlan, trigger = 'version'): ClusterC
 }
 
 function placementOf(plan: TerraformPlan, nodes: readonly NodeChange[]): ClusterChanges['placement'] {
+  // a deploy that has failed may have taken Version out of the state
+  if (versionsOf(plan).before === undefined) return { preferredPrimary: undefined, zones: false };
   const [{ before: from, after: to }, zones] = [versionsOf(plan, 'preferredPrimary'), versionsOf(plan, 'zones')];
   const keepsMachines = nodes.every(({ action }) => action !== 'added' && action !== 'removed');
   return {

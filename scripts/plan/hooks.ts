@@ -11,7 +11,7 @@ export interface PlannedHooks {
   readonly rules: 'first' | 'last' | undefined;
   /** Protect runs, which needs every server's container running. */
   readonly protects: boolean;
-  /** Join or Version runs, which hand leadership to a preferred primary. */
+  /** Version runs, which hands leadership to a preferred primary. */
   readonly prefers: boolean;
   /** The state has Veto. Without it, nothing keeps a destroy from removing the servers. */
   readonly vetoes: boolean;
@@ -25,7 +25,7 @@ export function hooksOf({ resources }: Pick<TerraformPlan, 'resources'>): Planne
   return {
     rules: (['first', 'last'] as const).find((rules) => running.some((hook) => hookTable[hook].rules === rules)),
     protects: running.includes('protect'),
-    prefers: running.includes('join') || running.includes('version'),
+    prefers: running.includes('version'),
     vetoes: resources.get(hookAddress('veto'))?.before !== undefined,
   };
 }

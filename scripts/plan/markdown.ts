@@ -33,7 +33,9 @@ export function reviewText(review: Review): string {
     `## Plan for cluster \`${review.cluster}\``,
     `**${titles[review.level]}**: ${review.verdict}`,
     bullets([...review.dangers, ...review.cares, ...review.remarks]),
-    ...(review.level === 'none' ? [quorumTable(review), bullets(machinesLine(review))] : details(review)),
+    ...(review.level === 'none'
+      ? [quorumTable(review), bullets(machinesLine(review)), zonesSection(review)]
+      : details(review)),
     review.unknown.length === 0 ? '' : blocks(['### Not known', bullets(review.unknown)]),
   ]);
 }
@@ -128,8 +130,8 @@ function machinesLine({ machines, zones }: Review): string[] {
 
 /** The line on the zones is enough if the answer is the same all along. */
 function zonesSection({ zones }: Review): string {
-  const rows = (zones?.steps ?? []).map(({ when, mayFail }) => [when, mayFail.join(', ') || 'none']);
-  if (new Set(rows.map(([, mayFail]) => mayFail)).size < 2) return '';
+  if (zones === undefined || zones.steps.every(({ mayFail }) => mayFail.join() === zones.mayFail.join())) return '';
+  const rows = zones.steps.map(({ when, mayFail }) => [when, mayFail.join(', ') || 'none']);
   return blocks(['### Zones', table(['', 'one of these may fail'], rows)]);
 }
 

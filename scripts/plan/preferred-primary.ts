@@ -2,7 +2,7 @@
 import { commandName } from '../../base/commands.mjs';
 import { findNode } from '../access/view.js';
 import { isTouched } from './changes.js';
-import { gaps, type Procedure } from './procedure.js';
+import { gaps, partition, type Procedure } from './procedure.js';
 import { finding, type Facts, type Finding, type ReviewInput } from './situation.js';
 import { upgradeOf } from './upgrade.js';
 
@@ -17,12 +17,14 @@ export function formerPrimaries(input: ReviewInput, facts: Facts): number[] {
 function lastLeaders(input: ReviewInput, { first, primary }: Facts): readonly number[] {
   const { declared, nodes } = input.changes;
   if (first || upgradeOf(input) !== undefined) return declared.slice(0, 1);
-  if (primary === undefined) return declared;
-  const goes = nodes.some((node) => node.id === primary.id && isTouched(node));
-  return goes ? declared.filter((id) => id !== primary.id) : [primary.id];
+  const staying = declared.filter((id) => input.changes.deployed.includes(id));
+  if (primary === undefined) return staying;
+  if (!nodes.some((node) => node.id === primary.id && isTouched(node))) return [primary.id];
+  // it restarts in place then, and is usually promoted again
+  return partition(input.changes).primaryFirst ? staying : staying.filter((id) => id !== primary.id);
 }
 
-function isPaused({ situation }: ReviewInput, { primary }: Facts): boolean {
+export function isPaused({ situation }: ReviewInput, { primary }: Facts): boolean {
   const raft = situation.kind === 'live' && primary ? findNode(situation.view, primary.id)?.raft : undefined;
   return raft?.available === true && !raft.failoverEnabled;
 }
@@ -36,8 +38,9 @@ export function withPreferredPrimary(procedure: Procedure, input: ReviewInput, f
   const former = formerPrimaries(input, facts);
   if (former.length === 0) return procedure;
   const names = preferredNames(input);
-  const isCertain = former.length === lastLeaders(input, facts).length;
-  const condition = isCertain ? 'if it is sound' : 'if it is sound and does not lead by then';
+  const isNeeded = former.length === lastLeaders(input, facts).length;
+  const isCertain = isNeeded && input.preferred?.some((id) => !facts.unhealthy.includes(id)) === true;
+  const condition = isNeeded ? 'if it is sound' : 'if it is sound and does not lead by then';
   const steps = [...procedure.steps, `${names} (preferred): takes over by a switchover, ${condition}`];
   if (facts.first) return { ...procedure, steps, leadership: `${procedure.leadership} ${names} leads in the end.` };
   const { words, longest } = input.changes.declared.length === 2 ? gaps.switchoverOfTwo : gaps.switchover;
@@ -50,7 +53,7 @@ export function withPreferredPrimary(procedure: Procedure, input: ReviewInput, f
     ...procedure,
     atOnce: Math.max(procedure.atOnce, 1),
     steps,
-    leadership: `${now}Leadership ${way} the preferred primary, ${names}.`,
+    leadership: `${now}Leadership ${way} the preferred primary, ${names}, if that is sound.`,
     leadershipMoves: isCertain ? 'yes' : isOnly ? 'perhaps' : leadershipMoves,
     ...(!isOnly && { movesAgain: true }),
     writes: longestWait === 0 ? wait : `${writes} ${wait}`,
@@ -71,9 +74,10 @@ function described(preferredPrimary: string): string {
 }
 
 /** Switchovers that nobody has asked for are new to the clients, so the deploy that turns them on is Careful. */
-export function preferenceWarnings({ changes: { placement } }: ReviewInput, { first }: Facts): Finding[] {
+export function preferenceWarnings({ changes: { placement, declared } }: ReviewInput, { first }: Facts): Finding[] {
   const { from, to } = placement.preferredPrimary ?? {};
-  if (first || from !== undefined || to === undefined) return [];
+  // fewer than three servers have no return
+  if (first || from !== undefined || to === undefined || declared.length < 3) return [];
   return [finding(`After each failover, leadership returns to ${described(to)} by itself. That ends open sessions.`)];
 }
 
@@ -85,5 +89,7 @@ export function preferenceRemarks(input: ReviewInput, facts: Facts): string[] {
   if (isPaused(input, facts)) return ['Failover is paused, so preferredPrimary does nothing.'];
   if (changes.hooks.prefers || preferred.includes(primary.id)) return [];
   const other = `${primary.container} leads, although ${preferredNames(input)} is preferred.`;
-  return [`${other} This deploy does not change that; ${commandName('start')} does.`];
+  return [
+    `${other} Terraform leaves it so, but ${commandName('start')} and the command deploy of a standalone cluster end with a switchover.`,
+  ];
 }

@@ -46,12 +46,12 @@ export function procedureOf(changes: ClusterChanges, facts: Facts): Procedure {
   };
 }
 
-interface Parts extends NodesByAction {
+export interface Parts extends NodesByAction {
   /** A limit such as max_connections is lowered, so the primary is replaced first. */
   readonly primaryFirst: boolean;
 }
 
-function partition({ nodes }: ClusterChanges): Parts {
+export function partition({ nodes }: ClusterChanges): Parts {
   return {
     ...byAction(nodes),
     primaryFirst: limitChanges(settingChanges(nodes.flatMap(({ causes }) => causes))).primaryFirst,

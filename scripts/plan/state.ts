@@ -7,6 +7,7 @@ import type { HookCluster } from '../../cluster/hook-input.js';
 import { hookResource, type HookName } from '../../cluster/hooks.js';
 import { boundAddress, onMachine } from '../../cluster/hosts.js';
 import { settingTriggers } from '../../cluster/join-triggers.js';
+import { placementTriggers } from '../../cluster/preferred-primary.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { definitionLabel, exportersOf } from '../../cluster/topology.js';
 
@@ -69,6 +70,7 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, setti
     [port(metrics), exportersOf(cluster)[0]?.port],
     // with hosts, no server's definition has it
     ...[rw, metrics].flatMap((name) => container(name)?.ports ?? []).map(({ ip }) => [ip, bound]),
+    ...Object.entries(placementTriggers(cluster)).map(([name, text]) => [triggers('version')[name], text]),
     ...(['names', 'lacks'] as const).map((name) => [triggers('join')[name], settingTriggers(cluster)[name]]),
   ];
   return pairs.some(([deployed, declared]) => !isDeepStrictEqual(deployed, declared));

@@ -1,16 +1,20 @@
 /** Which zones may fail before a deploy, during each of its steps, and afterwards. Pure. */
-import type { Machine } from '../../cluster/hosts.js';
+import { isLost, type Machine } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
+import { rollOrder } from '../../cluster/roll-order.js';
 import { mayZoneFail, zonesOf, type Zone } from '../../cluster/zones.js';
-import { byAction } from './changes.js';
+import { zonesThatMayFail } from '../status/zones.js';
+import type { NodeChange } from './changes.js';
 import { containers, list } from './format.js';
-import { formerPrimaries } from './preferred-primary.js';
+import { formerPrimaries, isPaused } from './preferred-primary.js';
+import { partition } from './procedure.js';
 import { finding, type Facts, type Finding, type ReviewInput } from './situation.js';
 import { upgradeOf } from './upgrade.js';
 
 export interface ZonesReview {
-  /** Of the cluster after the deploy. */
+  /** Of the declared cluster when it is healthy. */
   readonly sentence: string;
+  readonly mayFail: readonly string[];
   /** In the deploy's order. The last is `afterwards`. */
   readonly steps: readonly { readonly when: string; readonly mayFail: readonly string[] }[];
 }
@@ -25,25 +29,29 @@ interface Step {
   readonly when: string;
   /** All that it may have, since Terraform decides some orders. */
   readonly moments: readonly Moment[];
+  /** The only server that may be promoted. @default - any may */
+  readonly needs?: number | undefined;
+  /** The status knows more of it, such as broken links. @default false */
+  readonly isNow?: boolean;
 }
 
 /** Undefined if the machines have no zones. */
 export function zonesReview(input: ReviewInput, facts: Facts): ZonesReview | undefined {
-  const { machines = [], changes } = input;
+  const { machines = [], changes, situation } = input;
   const zones = zonesOf(machines, changes.declared);
   if (zones.length === 0) return undefined;
-  const steps = stepsOf(input, facts).map(({ when, moments }) => {
-    const present = zonesOf(
-      machines,
-      moments.flatMap(({ voters }) => voters),
-    ).map(({ name }) => name);
-    const mayFail = present.filter((zone) =>
-      moments.every(({ voters, down }) => mayZoneFail(zone, machines, voters, down)),
-    );
-    return { when, mayFail };
+  const ofStatus = situation.kind === 'live' ? zonesThatMayFail({ ...situation.view, machines }) : undefined;
+  const steps = stepsOf(input, facts).map(({ when, moments, needs, isNow = false }) => {
+    const servers = moments.flatMap(({ voters }) => voters);
+    const mayFail = zonesOf(machines, servers)
+      .filter(({ name, ids }) => !ids.includes(needs ?? 0) && (!isNow || ofStatus?.includes(name) !== false))
+      .filter(({ name }) => moments.every(({ voters, down }) => mayZoneFail(name, machines, voters, down)));
+    return { when, mayFail: mayFail.map(({ name }) => name) };
   });
+  const needed = neededZones(machines, changes.declared);
   const all = list(zones.map(({ name, ids }) => `${name} (${ids.join(', ')})`));
-  return { sentence: `${all}. ${outlook(zones, neededZones(machines, changes.declared))}`, steps };
+  const mayFail = zones.map(({ name }) => name).filter((name) => !needed.some((zone) => zone.name === name));
+  return { sentence: `${all}. ${outlook(zones, needed)}`, mayFail, steps };
 }
 
 function outlook(zones: readonly Zone[], needed: readonly Zone[]): string {
@@ -70,41 +78,48 @@ export function zoneWarnings({ machines = [], changes: { declared } }: ReviewInp
 }
 
 function stepsOf(input: ReviewInput, facts: Facts): Step[] {
-  const { changes } = input;
+  const { changes, machines = [], situation } = input;
   const { declared } = changes;
   if (facts.first) return [{ when: 'afterwards', moments: [{ voters: declared, down: [] }] }];
-  const { added, removed, replaced, restored, restarted } = byAction(changes.nodes);
-  const now = { voters: facts.voters, down: [...facts.unhealthy, ...idsOf(restored)] };
+  const { removed, replaced, restored, restarted, primaryFirst } = partition(changes);
+  const primary = facts.primary?.id;
+  const now = { voters: facts.voters, down: [...facts.unhealthy, ...idsOf([...restored, ...machines.filter(isLost)])] };
   const staying = without(now.voters, idsOf(removed));
+  // an interrupted growth has left servers that are declared, deployed, and no voters yet
+  const joining = changes.nodes.filter(({ id }) => declared.includes(id) && !now.voters.includes(id));
   const groups = subsets(idsOf(removed)).map((gone) => without(now.voters, gone));
-  // those that serve no clients are replaced first
-  const down = without(now.down, idsOf([...restored, ...replaced]));
-  const leaving = removed.filter(({ id }) => id === facts.primary?.id);
-  const former = formerPrimaries(input, facts);
-  const whileDown = (when: string, ids: readonly number[]): Step => ({
-    when,
-    moments: ids.map((id) => ({ voters: declared, down: [...down, id] })),
-  });
+  const down = without(now.down, idsOf([...restored, ...replaced, ...joining]));
+  const leaving = idsOf(removed).filter((id) => id === primary);
+  const inTurn = (nodes: readonly NodeChange[], verb: string, among: readonly (readonly number[])[]) =>
+    rollOrder(nodes, ({ id }) => !now.down.includes(id), { primary, primaryFirst })
+      .flat()
+      .map(({ id, container }) => ({
+        when: `while ${container} is ${verb}`,
+        moments: among.map((voters) => ({ voters, down: now.down.includes(id) ? now.down : [...down, id] })),
+        // it restarts in place, while failover is paused
+        needs: id === primary && primaryFirst ? id : undefined,
+      }));
   const steps: Step[] = [
-    { when: 'now', moments: [now] },
+    { when: situation.kind === 'live' ? 'now' : 'before, if the servers are healthy', moments: [now], isNow: true },
     {
       when: `while ${containers(removed)} ${removed.length === 1 ? 'leaves' : 'leave'}`,
-      moments: removed.length === 0 ? [] : groups.map((voters) => ({ voters, down: [...now.down, ...idsOf(leaving)] })),
+      moments: removed.length === 0 ? [] : groups.map((voters) => ({ voters, down: [...now.down, ...leaving] })),
     },
-    ...replaced.map(({ id, container }) => ({
-      when: `while ${container} is replaced`,
-      moments: groups.map((voters) => ({ voters, down: now.down.includes(id) ? now.down : [...down, id] })),
-    })),
-    ...added.map(({ container }, index) => ({
+    ...inTurn(replaced, 'replaced', groups),
+    ...joining.map(({ container }, index) => ({
       when: `while ${container} is added`,
-      moments: [{ voters: [...staying, ...idsOf(added.slice(0, index))], down }],
+      moments: [{ voters: [...staying, ...idsOf(joining.slice(0, index))], down }],
     })),
-    ...restarted.map(({ id, container }) => whileDown(`while ${container} is restarted`, [id])),
+    ...inTurn(restarted, 'restarted', [declared]),
     { when: 'in the pause of the upgrade', moments: upgradeOf(input) ? [{ voters: declared, down: declared }] : [] },
-    whileDown('while the preferred primary takes over', former),
+    {
+      when: 'while the preferred primary takes over',
+      moments: formerPrimaries(input, facts).map((id) => ({ voters: declared, down: [...down, id] })),
+    },
     { when: 'afterwards', moments: [{ voters: declared, down }] },
   ];
-  return steps.filter(({ moments }) => moments.length > 0);
+  const paused = isPaused(input, facts) ? { needs: primary } : {};
+  return steps.filter(({ moments }) => moments.length > 0).map((step) => ({ ...step, ...paused }));
 }
 
 function idsOf(nodes: readonly { readonly id: number }[]): number[] {

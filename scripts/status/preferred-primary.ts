@@ -5,6 +5,7 @@ import { containerName } from '../../cluster/topology.js';
 import { preferenceOf, type Preference } from '../access/preference.js';
 import { primaryOf, type ClusterView } from '../access/view.js';
 import type { Paint } from './format.js';
+import { votersOf } from './health.js';
 
 /** For the Failover block; none without a preference, or without a primary that tells it. */
 export function preferenceLines(view: ClusterView, paint: Paint): string[] {
@@ -14,20 +15,24 @@ export function preferenceLines(view: ClusterView, paint: Paint): string[] {
   const nameOf = (id: number) => containerName(view.prefix, id);
   const line = `Preferred primary: ${preference.ids.map(nameOf).join(' or ')}`;
   if (preference.ids.includes(primary.id)) return [`${line}; ${primary.container} leads`];
+  if (votersOf(view).length === 2)
+    return [
+      paint.notable(`${line}; ${primary.container} leads until ${commandName('start')}: two servers have no return`),
+    ];
   return [paint.notable(`${line}; ${primary.container} leads ${until(preference, nameOf(preference.candidate))}`)];
 }
 
 function until({ state, seconds, returns }: Preference, candidate: string): string {
-  const backOff = returns === 0 ? '' : `; the wait is longer after ${returns} failed return${returns === 1 ? '' : 's'}`;
+  const backOff = returns === 0 ? '' : `; the wait is longer after ${returns} recent return${returns === 1 ? '' : 's'}`;
   const ends: Readonly<Record<string, string>> = {
-    rests: `after a manual switchover, until the next deploy or ${commandName('start')}`,
+    rests: `after a manual switchover, until ${commandName('start')} or a deploy that changes the cluster`,
     paused: 'while failover is paused',
-    operation: 'while a deploy or another command runs, and for 45 s more',
+    operation: 'while a backup, a deploy or another command runs, and up to 45 s longer',
     unsound: `until a preferred server is a sound standby${backOff}`,
     waits: `for another ${prettyMs(seconds * 1000)}, if ${candidate} stays sound${backOff}`,
     no_majority: 'until the standbys are a majority without it, and reach each other',
     lags: `until ${candidate} has caught up`,
-    lacks_slots: `until ${candidate} has a copy of every logical slot`,
+    lacks_slots: `until ${candidate} has a copy of every logical slot, which one without failover never gets`,
   };
   return ends[state] ?? 'for the moment';
 }

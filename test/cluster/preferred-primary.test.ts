@@ -103,7 +103,7 @@ it('recover keeps it', async () => {
     );
   }
   await docker('start', server('primary'), server('replica2'));
-  await must('recover', 'replica1', '--yes');
+  await must('recover', 'replica1');
   expect(await preference()).toMatchObject({ ids: [3] });
 });
 

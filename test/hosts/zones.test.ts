@@ -39,7 +39,7 @@ async function streams(id: number): Promise<boolean> {
   const text = "select from pg_stat_wal_receiver where status = 'streaming'";
   const answer = application.server(rig.host(id)).query(text);
   return answer.then(
-    ({ rowCount }) => rowCount === 1,
+    (rows) => rows.length === 1,
     () => false,
   );
 }

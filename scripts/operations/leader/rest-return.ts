@@ -3,7 +3,7 @@
  * the age of a file (images/server/pgraft/server/preferred_return.c), so an operation that is killed leaves nothing.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { answeringObjects, type Docker } from '../../access/docker.js';
+import type { Docker } from '../../access/docker.js';
 import { recordFile } from '../../access/server-records.js';
 import { within } from '../../lib/clock.js';
 
@@ -13,7 +13,12 @@ const timing = { every: 10_000, first: 5_000 };
 /** Prints whether the applied declaration has a preference. */
 const script = `touch /dev/shm/pgraft-node.operation; grep -qs '"preferredPrimary"' "$1" && echo yes || echo no`;
 
-/** Returns once the servers that answer know of the operation. @param end aborted when that has ended */
+/**
+ * Returns once the servers that answer know of the operation.
+ *
+ * @param docker one engine, so that a silent machine delays no other
+ * @param end aborted when the operation has ended
+ */
 export async function restReturn(prefix: string, docker: Docker, end: AbortSignal, every = timing.every) {
   const first = touchServers(prefix, docker, end, every);
   const repeat = async () => {
@@ -31,7 +36,7 @@ export async function restReturn(prefix: string, docker: Docker, end: AbortSigna
 
 /** A server that cannot be reached must not keep an operation from running. @returns the answers */
 async function touchServers(prefix: string, docker: Docker, end: AbortSignal, deadline: number): Promise<string[]> {
-  const { containers } = await answeringObjects(prefix, docker).catch(() => ({ containers: [] }));
+  const { containers } = await docker.objects(prefix).catch(() => ({ containers: [] }));
   const running = end.aborted ? [] : containers.filter(({ status }) => status === 'running');
   const command = ['sh', '-c', script, 'sh', recordFile('declaration')];
   const outcomes = await Promise.all(

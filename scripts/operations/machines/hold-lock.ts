@@ -1,7 +1,7 @@
 /** Keeps the lock of take-lock.ts for as long as an operation runs. */
 import { UnreachableError } from '../../access/docker-errors.js';
 import { openDocker } from '../../access/docker.js';
-import type { Engines } from '../../access/engines.js';
+import { onlyEngines, type Engines } from '../../access/engines.js';
 import { systemClock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import { restReturn } from '../leader/rest-return.js';
@@ -38,12 +38,14 @@ export async function holdLock(
 export async function holdCluster(...holding: Parameters<typeof holdLock>): Promise<Lock> {
   const [prefix, engines] = holding;
   const ended = new AbortController();
-  const resting = restReturn(prefix, openDocker(engines), ended.signal);
+  const resting = engines.engines.map(async (engine) =>
+    restReturn(prefix, openDocker(onlyEngines(engines, (one) => one === engine)), ended.signal),
+  );
   const lock = await holdLock(...holding).catch((error: unknown) => {
     ended.abort();
     throw error;
   });
-  await resting;
+  await Promise.all(resting);
   const release = async () => {
     ended.abort();
     await lock.release();

@@ -54,13 +54,12 @@ export const steps: readonly Step[] = [
   { name: 'restarts', hooks: ['join'], run: restarts },
   // a roll alone does not run Join
   { name: 'extensions', hooks: ['join', 'version'], run: extensions },
-  // Join has it too, so that what depends on the cluster begins after the switchover
-  { name: 'preference', hooks: ['join', 'version'], run: preferPrimary },
   { name: 'catalog', hooks: ['catalog'], run: catalog },
   // Join has it too, because restored data may have other certificates than the rules that came with it
   { name: 'certificates', hooks: ['join', 'catalog'], run: enforceCertificates },
   { name: 'images', hooks: ['version'], run: images },
   { name: 'first backup', hooks: ['version'], run: firstBackup },
+  { name: 'preference', hooks: ['version'], run: preferPrimary },
 ];
 
 /** A repair by a newer program must not lock out the version that deploys the cluster. */

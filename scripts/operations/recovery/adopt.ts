@@ -102,7 +102,15 @@ export async function replaceState(
   const settings = loadSettings(projectDirectory);
   // never remembered: another declared version is to be refused, not overridden
   const [postgresVersion = settings.postgresVersion] = containers.map(({ image }) => versionOfImage(image ?? ''));
-  const variables = variablesOf({ ...actual, ...existingParts(found), postgresVersion, dockerProvider });
+  // the declared one may not exist yet; the state gets the applied one
+  const preferredPrimary = settings.preferredPrimary && containers[0]?.node;
+  const variables = variablesOf({
+    ...actual,
+    ...existingParts(found),
+    postgresVersion,
+    dockerProvider,
+    preferredPrimary,
+  });
   const program = await findTerraform($);
   const state = statePath(projectDirectory, prefix);
   const undo = setAside(state);

@@ -77,6 +77,11 @@ describe('preferredPrimary', () => {
     expect(() => parseSettings({ context: { preferredPrimary } })).toThrow(mistake);
   });
 
+  it('keeps no command from a cluster whose recorded hosts have lost it', () => {
+    const recordedHosts = () => hostsOf(machinesAcross('ab'));
+    expect(parseSettings({ context: { preferredPrimary: 3 }, recordedHosts }).nodes).toBe(2);
+  });
+
   it('is refused with the zones to choose from', () => {
     expect(() => clusterOn(machinesAcross('abc'), { preferredPrimary: 'A' })).toThrow('one of 1, 2, 3, a, b, c, or');
   });

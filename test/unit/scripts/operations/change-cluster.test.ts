@@ -12,7 +12,7 @@ vi.mock('../../../../scripts/access/open.js', () => ({
 }));
 vi.mock('../../../../scripts/operations/version.js', () => ({ refuseNewerCluster: () => Promise.resolve() }));
 vi.mock('../../../../scripts/operations/machines/hold-lock.js', () => ({
-  holdLock: () => Promise.resolve({ lost: new Promise(() => undefined), release }),
+  holdCluster: () => Promise.resolve({ lost: new Promise(() => undefined), release }),
 }));
 
 afterEach(() => {

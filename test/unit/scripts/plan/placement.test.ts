@@ -28,6 +28,11 @@ function reviewed(before: Partial<World> | undefined, after: Partial<World>, mor
 }
 
 const live = (view: ClusterView) => ({ situation: { kind: 'live', view } as const });
+const { raft } = healthyView(3).nodes[0] ?? {};
+const paused = withNode(healthyView(3), 1, raft?.available ? { raft: { ...raft, failoverEnabled: false } } : {});
+const lowered = [{ max_connections: '200' }, { max_connections: '150' }].map((postgresSettings) => ({
+  postgresSettings,
+}));
 const steps = ({ zones }: Review) => zones?.steps.map(({ when, mayFail }) => `${when}: ${mayFail.join('')}`);
 
 describe('the review of zones', () => {
@@ -52,11 +57,11 @@ describe('the review of zones', () => {
     const made = reviewed({ nodes: 5 }, roll, { machines: machinesAcross('aabbc') });
     expect(steps(made)).toEqual([
       'now: abc',
-      'while pgraft-primary is replaced: ac',
       'while pgraft-replica1 is replaced: ac',
       'while pgraft-replica2 is replaced: bc',
       'while pgraft-replica3 is replaced: bc',
       'while pgraft-replica4 is replaced: c',
+      'while pgraft-primary is replaced: ac',
       'afterwards: abc',
     ]);
     expect(reviewText(made)).toMatch(/### Zones\n\n.*\n.*\n\| now \| a, b, c \|\n/);
@@ -83,6 +88,33 @@ describe('the review of zones', () => {
     expect(steps(made)).toEqual(['now: c', 'afterwards: c']);
   });
 
+  it("needs the primary's zone while failover is paused, also by the deploy", () => {
+    const machines = machinesAcross('abc');
+    const made = reviewed({}, {}, { machines, ...live(paused) });
+    expect(reviewText(made)).toContain('| now | b, c |\n| afterwards | b, c |');
+    expect(steps(reviewed(lowered[0], lowered[1] ?? {}, { machines }))?.[1]).toBe('while pgraft-primary is replaced: ');
+  });
+
+  it('counts a lost machine as down although the cluster was not read', () => {
+    const situation = { kind: 'unknown', problem: 'not asked', withoutDocker: true } as const;
+    const made = reviewed({}, { nodes: 2 }, { machines: machinesAcross('abc', { 3: 'lost' }), situation });
+    expect(steps(made)?.[0]).toBe('before, if the servers are healthy: c');
+  });
+
+  it('resumes a growth with the servers that are no voters yet', () => {
+    const made = reviewed({ nodes: 4 }, { nodes: 5 }, { machines: machinesAcross('abcab'), ...live(healthyView(3)) });
+    expect(steps(made)).toContain('while pgraft-replica4 is added: bc');
+  });
+
+  it('does not take an unfinished deploy for new zones', () => {
+    const world = { ...deployed, placement: { zones: 'a=1 b=2 c=3', preferredPrimary: '1' } };
+    const drift = { tainted: ['terraform_data.join'], gone: ['terraform_data.version'] };
+    expect(changesOf('pgraft', readPlan(planOf(world, world, drift)))).toMatchObject({
+      placement: { preferredPrimary: undefined, zones: false },
+      unfinished: ['terraform_data.join', 'terraform_data.version'],
+    });
+  });
+
   it('does not take new zones for an unfinished deploy', () => {
     const made = reviewed({}, { placement: { zones: 'a=1 b=2 c=3' } }, { machines: machinesAcross('abc') });
     expect(made).toMatchObject({ level: 'safe', verdict: expect.stringMatching(/^changes the zones;/) as unknown });
@@ -101,7 +133,7 @@ describe('the review of preferredPrimary', () => {
     expect(made.procedure).toMatchObject({
       atOnce: 1,
       steps: ['pgraft-replica2 (preferred): takes over by a switchover, if it is sound'],
-      leadership: 'pgraft-primary leads. Leadership moves to the preferred primary, pgraft-replica2.',
+      leadership: 'pgraft-primary leads. Leadership moves to the preferred primary, pgraft-replica2, if that is sound.',
     });
   });
 
@@ -119,6 +151,11 @@ describe('the review of preferredPrimary', () => {
     expect(procedure.steps.at(-1)).toMatch(/^pgraft-primary \(preferred\)/);
   });
 
+  it('reckons with a primary that restarts in place', () => {
+    const { procedure } = reviewed(lowered[0], lowered[1] ?? {}, { preferred: [2, 3] });
+    expect(procedure.steps.at(-1)).toMatch(/^pgraft-replica1 or pgraft-replica2 \(preferred\).* does not lead by then/);
+  });
+
   it('names the switchover of a first deploy only if another server than the first is preferred', () => {
     expect(reviewed(undefined, prefers('1'), { preferred: [1] }).procedure.steps).toHaveLength(1);
     expect(reviewed(undefined, prefers('2'), { preferred: [2] })).toMatchObject({
@@ -128,8 +165,6 @@ describe('the review of preferredPrimary', () => {
   });
 
   it('says why the preferred server will not lead', () => {
-    const { raft } = healthyView(3).nodes[0] ?? {};
-    const paused = withNode(healthyView(3), 1, raft?.available ? { raft: { ...raft, failoverEnabled: false } } : {});
     expect(reviewed(prefers('2'), prefers('3'), { preferred: [3], ...live(paused) })).toMatchObject({
       procedure: { leadershipMoves: 'no' },
       remarks: ['Failover is paused, so preferredPrimary does nothing.'],

@@ -257,7 +257,7 @@ function resourcesOf(world: World): Resources {
   resources.set('terraform_data.protect', hook({ hook: 'protect', prefix, ...wanted }, wanted));
   const versioned = {
     version: world.version ?? '0.2.0',
-    declaration: JSON.stringify([wanted, settings]),
+    declaration: JSON.stringify([wanted, settings, world.placement]),
     containers: ids.map((id) => `c0ffee0${id}`).join(','),
     ...world.placement,
   };

@@ -59,11 +59,14 @@ describe('the status of a preferred primary', () => {
 
   it.each([
     [{ ids: [1] }, 'pgraft-primary; pgraft-primary leads'],
-    [{ state: 'rests' }, 'leads after a manual switchover, until the next deploy or npm start'],
-    [{ state: 'lacks_slots' }, 'leads until pgraft-replica2 has a copy of every logical slot'],
+    [{ state: 'rests' }, 'leads after a manual switchover, until npm start or a deploy that changes the cluster'],
+    [
+      { state: 'lacks_slots' },
+      'leads until pgraft-replica2 has a copy of every logical slot, which one without failover never gets',
+    ],
     [
       { state: 'waits', seconds: 100, returns: 1 },
-      'pgraft-replica1 or pgraft-replica2; pgraft-primary leads for another 1m 40s, if pgraft-replica2 stays sound; the wait is longer after 1 failed return',
+      'pgraft-replica1 or pgraft-replica2; pgraft-primary leads for another 1m 40s, if pgraft-replica2 stays sound; the wait is longer after 1 recent return',
     ],
   ])('tells what the return waits for with %j', (changes, ending) => {
     expect(line(changes)?.slice(-ending.length)).toBe(ending);

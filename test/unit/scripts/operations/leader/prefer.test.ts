@@ -4,11 +4,11 @@ import { preferPrimary } from '../../../../../scripts/operations/leader/prefer.j
 import { restReturn } from '../../../../../scripts/operations/leader/rest-return.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { declared } from '../../fake-group.js';
-import { container, failed, fakeDocker, healthyView, ok, silentReport } from '../../fakes.js';
+import { container, failed, fakeDocker, healthyView, ok, silentReport, withNode } from '../../fakes.js';
 
 describe('the step that applies preferredPrimary', () => {
   /** Server 1 leads, and no standby streams. */
-  async function apply(preferredPrimary: number | undefined, inForce?: Partial<Preference>) {
+  async function apply(preferredPrimary: number | undefined, inForce?: Partial<Preference>, view = healthyView(3)) {
     const { opened, asked } = fakeLive(3, (text) =>
       /pg_stat_(replication|activity)|pgraft_set_config/.test(text) ? [] : undefined,
     );
@@ -21,7 +21,6 @@ describe('the step that applies preferredPrimary', () => {
       seconds: 0,
       ...inForce,
     };
-    const view = healthyView(3);
     const nodes = view.nodes.map((node) => ({ ...node, raft: { ...node.raft, preference } }));
     const notes: string[] = [];
     await preferPrimary({
@@ -45,6 +44,16 @@ describe('the step that applies preferredPrimary', () => {
     ['to remove it', undefined, {}, ['set_config']],
   ])('writes only what differs: %s', async (_, preferredPrimary, inForce, calls) => {
     expect(await apply(preferredPrimary, inForce)).toEqual({ calls, notes: [] });
+  });
+
+  it('leaves a rest alone while the preferred server has damaged pages', async () => {
+    const { postgres } = healthyView(3).nodes[1] ?? {};
+    const damaged = withNode(
+      healthyView(3),
+      2,
+      postgres?.accepting ? { postgres: { ...postgres, checksumFailures: 1 } } : {},
+    );
+    expect((await apply(2, { ids: [2], rests: true }, damaged)).calls).toEqual([]);
   });
 
   it('warns, and does not fail, if the preferred server cannot take over', async () => {
