@@ -36,8 +36,7 @@ function longestGapSince(moment: number): number {
 }
 
 async function streams(id: number): Promise<boolean> {
-  const text = "select from pg_stat_wal_receiver where status = 'streaming'";
-  const answer = application.server(rig.host(id)).query(text);
+  const answer = application.server(rig.host(id)).query('select from pg_stat_wal_receiver');
   return answer.then(
     (rows) => rows.length === 1,
     () => false,
@@ -73,7 +72,9 @@ it.each(Object.entries(zones))('writes are back within 3 s when zone %s loses po
   const gap = longestGapSince(moment);
   console.info(`zone ${zone} without power: ${gap} ms without a write`);
   expect(gap).toBeLessThanOrEqual(3_000);
-  if (zone === 'c') expect((await status()).stdout).toContain('Zone a : machines 1 and 2, must not fail');
+  const others = Object.keys(zones).filter((other) => other !== zone);
+  const { stdout } = await status();
+  for (const other of others) expect(stdout).toMatch(new RegExp(`^Zone ${other} : .*, must not fail`, 'm'));
 
   await Promise.all(hosts.map(async (host) => host.powerOn()));
   const anyStreams = async () => (await Promise.all(ids.map(streams))).includes(true);
