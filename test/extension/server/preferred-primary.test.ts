@@ -6,12 +6,14 @@ import { docker } from '../../support/node-container.js';
 import { newPrimary } from './rules/terms.js';
 import type { Server } from './server-group.js';
 import { SlotConsumer } from './slot-consumer.js';
-import { lost, SlotGroup } from './slot-group.js';
+import { answers, lost, SlotGroup } from './slot-group.js';
 
 vi.setConfig({ testTimeout: 300_000 });
 
 let site: SlotGroup;
 let preferred: Server;
+
+const slow = "FROM pg_stat_activity WHERE query LIKE '%''slow''%' AND state = 'active' AND pid <> pg_backend_pid()";
 
 const set = async (key: string, value: string) => site.primary.query('SELECT pgraft_set_config($1, $2)', [key, value]);
 const preference = async () => readPreference(await site.primary.value('SHOW pgraft.preference'));
@@ -68,7 +70,7 @@ it('a switchover to the preferred server ends the rest, and a stop of that serve
   expect(await reaches('waits')).toMatchObject({ candidate: 1, returns: 0 });
 });
 
-it('the return waits for a slot without failover, a majority, an operation and a pause, and loses no change', async () => {
+it('the return waits for a slot without failover, one that is being created, a majority, an operation and a pause, and loses no change', async () => {
   await site.createSlot('plain', false);
   await site.createSlot('kept', true);
   const consumer = await SlotConsumer.start(site.primary, 'kept');
@@ -80,9 +82,19 @@ it('the return waits for a slot without failover, a majority, an operation and a
   docker(['stop', other.hostname]);
   await reaches('no_majority');
   await site.primary.query("SELECT pg_drop_replication_slot('plain')");
+  // a slot is not complete while an older transaction is open
+  const inBackground = (text: string) =>
+    docker(['exec', '--detach', site.primary.hostname, 'psql', '-U', 'postgres', '-c', text]);
+  inBackground("SELECT pg_current_xact_id(), pg_sleep(100), 'slow'");
+  await answers(site.primary, `SELECT count(*) ${slow} AND backend_xid IS NOT NULL`, 1);
+  inBackground("SELECT pg_create_logical_replication_slot('slow', 'test_decoding', failover => true)");
+  await answers(site.primary, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'slow'", 1);
+  docker(['start', other.hostname]);
+  await reaches('lacks_slots');
   await set('failover_enabled', 'false');
   await reaches('paused');
-  docker(['start', other.hostname]);
+  for (const which of ['IS NULL', 'IS NOT NULL'])
+    await site.primary.query(`SELECT pg_terminate_backend(pid, 4000) ${slow} AND backend_xid ${which}`);
   await site.settle();
   await consumer.stop();
   const unread = await site.insert();

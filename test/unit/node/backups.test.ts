@@ -107,6 +107,15 @@ describe('pgraft-node backup', () => {
     expect(node.has(failure)).toBe(false);
   });
 
+  it('keeps leadership from returning to a preferred primary for as long as it runs', () => {
+    const isFree = 'flock --nonblock "$PGRAFT_ROOT/dev/shm/pgraft-node.operation" true';
+    tell(...given);
+    node.program('psql', 'echo t');
+    node.program('pgbackrest', `[[ "$*" != *backup ]] || ! ${isFree}`);
+    expect(node.command(['backup'])).toMatchObject({ status: 0 });
+    expect(node.call(isFree).status).toBe(0);
+  });
+
   it('names the signal that has ended pgBackRest', () => {
     tell(...given);
     node.program('psql', 'echo t');
