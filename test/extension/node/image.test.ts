@@ -8,7 +8,8 @@ import { major } from '../../support/postgres-version.js';
 
 const container = `pgimage-${process.pid}`;
 const image = ensureImage();
-const limit = 250_000_000;
+/** Bytes. The image of 18 also has 17, which serves until the upgrade. */
+const limit = major === 17 ? 250e6 : 300e6;
 
 /** A command of bash in the container, as the image's user, that must work. */
 const bash = (script: string) => docker(['exec', container, 'bash', '-Eeuo', 'pipefail', '-c', script]).trimEnd();
@@ -37,7 +38,7 @@ afterAll(() => {
 });
 
 describe('the image', () => {
-  it('takes less than 250 MB', () => {
+  it(`takes less than ${limit / 1e6} MB`, () => {
     const bytes = Number(docker(['image', 'inspect', '--format', '{{.Size}}', image]));
     console.info(`the image takes ${(bytes / 1e6).toFixed(0)} MB`);
     expect(bytes).toBeGreaterThan(0);
