@@ -26,3 +26,8 @@ export function messageOf(error: unknown): string {
   const text = error instanceof Error ? error.message || error.name : String(error);
   return text.trim().replace(/\s*\n\s*/g, '; ');
 }
+
+/** A failure that a caller may turn into a warning. An interruption must end the command. */
+export function isRefusal(error: unknown): error is UserError {
+  return error instanceof UserError && !(error instanceof InterruptedError);
+}

@@ -6,7 +6,7 @@ import { preferenceOf, type Preference } from '../../access/preference.js';
 import { readExistingCluster } from '../../access/read.js';
 import { readServerRecords } from '../../access/server-records.js';
 import { primaryOf, whyBusy, type ClusterView } from '../../access/view.js';
-import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
+import { isRefusal, messageOf, UserError } from '../../lib/errors.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { problemOf, problemsOf } from '../../status/health.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
@@ -41,7 +41,7 @@ export async function restorePreference(live: Live, view: ClusterView, report: R
     const ids = applied === undefined ? [] : preferredIds(applied.cluster);
     if (ids.length > 0) await setPreference(ids, view, live);
   } catch (error) {
-    if (!isFailure(error)) throw error;
+    if (!isRefusal(error)) throw error;
     report.note(`warning: a preferredPrimary, if any, is not in force (${error.message}); run ${commandName('start')}`);
   }
 }
@@ -88,7 +88,7 @@ async function handOver(ids: readonly number[], live: Live, report: Report): Pro
       );
       return;
     } catch (error) {
-      if (!isFailure(error)) throw error;
+      if (!isRefusal(error)) throw error;
       const view = await readWithLeader(live);
       const now = primaryOf(view)?.id;
       // the servers were faster
@@ -98,8 +98,4 @@ async function handOver(ids: readonly number[], live: Live, report: Report): Pro
     }
   }
   report.note(`warning: the preferred primary does not lead yet: ${[...refusals].join('; ')}`);
-}
-
-function isFailure(error: unknown): error is UserError {
-  return error instanceof UserError && !(error instanceof InterruptedError);
 }

@@ -7,7 +7,7 @@ import type { Docker } from '../../access/docker.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import { systemClock } from '../../lib/clock.js';
-import { InterruptedError, UserError } from '../../lib/errors.js';
+import { isRefusal, UserError } from '../../lib/errors.js';
 import { findUnmanaged } from '../../preflight/guards.js';
 import { withOperation } from '../../lib/operation.js';
 import { projectDirectory } from '../../lib/paths.js';
@@ -141,10 +141,6 @@ async function orWarning(settings: ClusterSettings, { report }: Tools, work: () 
     report.note(`warning: ${notRebuilt(settings.prefix, error)}`);
     return settings;
   }
-}
-
-function isRefusal(error: unknown): error is UserError {
-  return error instanceof UserError && !(error instanceof InterruptedError);
 }
 
 function notRebuilt(prefix: string, { message }: UserError): string {
