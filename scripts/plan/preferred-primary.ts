@@ -73,7 +73,7 @@ function described(preferredPrimary: string): string {
   return /^\d/.test(preferredPrimary) ? `server ${preferredPrimary}` : `zone ${preferredPrimary}`;
 }
 
-/** Switchovers that nobody has asked for are new to the clients, so the deploy that turns them on is Careful. */
+/** Automatic switchovers are new to the clients, so the deploy that turns them on is Careful. */
 export function preferenceWarnings({ changes: { placement, declared } }: ReviewInput, { first }: Facts): Finding[] {
   const { from, to } = placement.preferredPrimary ?? {};
   // fewer than three servers have no return
