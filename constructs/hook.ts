@@ -42,8 +42,8 @@ export interface HookProps {
   readonly input: HookInput;
   /** Leave out the script that the hook has for its destruction. @default false */
   readonly skipsOnDestroy?: boolean;
-  /** The resource is replaced, and so the hook runs, when one of these changes. @default - never */
-  readonly triggers?: Readonly<Record<string, string>>;
+  /** The resource is replaced, and so the hook runs, when one of these changes. Undefined is no trigger. @default - never */
+  readonly triggers?: Readonly<Record<string, string | undefined>>;
   readonly dependsOn: readonly ITerraformDependable[];
   readonly lifecycle?: TerraformResourceLifecycle;
   /** Variables besides those that every hook gets. */
@@ -62,10 +62,12 @@ export function passingCatalog({ catalog }: HookContext): Record<string, string>
 export function declareHook(scope: Construct, props: HookProps): TerraformResource {
   const { context, input } = props;
   const { when, onDestroy } = hookTable[input.hook];
+  const triggers =
+    props.triggers && Object.fromEntries(Object.entries(props.triggers).filter(([, text]) => text !== undefined));
   return declareResource(scope, input.hook, {
     type: 'terraform_data',
     name: context.named(hookResource(input.hook, 'node' in input ? input.node : undefined)),
-    attributes: { input, triggers_replace: props.triggers },
+    attributes: { input, triggers_replace: triggers },
     dependsOn: props.dependsOn,
     ...(props.lifecycle && { lifecycle: props.lifecycle }),
     provisioners: [

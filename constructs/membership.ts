@@ -26,8 +26,8 @@ export class Membership extends Construct {
   constructor(scope: Construct, id: string, { context, guard, slots, volumes, networks }: MembershipProps) {
     super(scope, id);
     const { prefix, nodes, machines, backup, restoreFrom, beginEmpty } = context.cluster;
-    const settings = Object.entries(settingTriggers(context.cluster)).flatMap(([name, text]) =>
-      text === undefined ? [] : [[name, terraformLiteral(text)] as const],
+    const settings = Object.entries(settingTriggers(context.cluster)).map(
+      ([name, text]) => [name, text && terraformLiteral(text)] as const,
     );
     const checks = slots.flatMap((slot) => slot.check ?? []);
     const leaves = slots.map((slot) => slot.leave);

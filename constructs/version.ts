@@ -20,9 +20,6 @@ export function declareVersion(
   shielded: readonly TerraformResource[],
 ): TerraformResource {
   const produce = () => declarationHash({ cluster: context.settled(), catalog: context.catalog });
-  const placement = Object.entries(placementTriggers(context.cluster)).flatMap(([name, text]) =>
-    text === undefined ? [] : [[name, text] as const],
-  );
   return declareHook(scope, {
     context,
     input: { hook: 'version', prefix: context.cluster.prefix },
@@ -31,7 +28,7 @@ export function declareVersion(
       // no other hook runs when the last role, the poolers or the exporter are taken away
       declaration: coreOf(scope).Lazy.stringValue({ produce }),
       containers: containers.map((container) => container.getStringAttribute('id')).join(','),
-      ...Object.fromEntries(placement),
+      ...placementTriggers(context.cluster),
     },
     dependsOn: shielded,
     environment: passingCatalog(context),
