@@ -51,17 +51,24 @@ export function machinesOf({ hosts }: { readonly hosts?: Hosts | undefined }): r
 /** The reverse of machinesOf(). */
 export function hostsOf(machines: readonly Machine[]): Hosts {
   return Object.fromEntries(
-    machines.map(({ id, ssh, address, name, zone, state }) => [
-      id,
-      {
-        ssh,
-        address,
-        ...(name !== undefined && { name }),
-        ...(zone !== undefined && { zone }),
-        ...(state !== 'active' && { state }),
-      },
-    ]),
+    machines.map(({ id, ssh, address, ...rest }) => [id, { ssh, address, ...optionalFields(rest) }]),
   );
+}
+
+/** What `hosts` says about a machine besides `ssh` and `address`. A field that has its default is left out. */
+export function optionalFields({
+  name,
+  zone,
+  state,
+}: Pick<Machine, 'name' | 'zone'> & { readonly state?: HostState | undefined }): Omit<
+  Hosts[string],
+  'ssh' | 'address'
+> {
+  return {
+    ...(name !== undefined && { name }),
+    ...(zone !== undefined && { zone }),
+    ...(state !== undefined && state !== 'active' && { state }),
+  };
 }
 
 export function isActive({ state }: Machine): boolean {

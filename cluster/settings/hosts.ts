@@ -1,7 +1,7 @@
 /** The setting `hosts`. Pure. */
 import { isIP } from 'node:net';
 import * as z from 'zod';
-import { sshTarget, type Hosts } from '../hosts.js';
+import { optionalFields, sshTarget, type Hosts } from '../hosts.js';
 import { maximumNodes } from '../topology.js';
 import { isDnsName, objectLike } from './types.js';
 
@@ -86,18 +86,11 @@ function checkedHost(id: string, value: unknown, report: Report): Hosts[string] 
   const { data, error } = hostSettings.safeParse(isShort ? { ssh: value } : value);
   for (const { message, path } of error?.issues ?? []) report(message, isShort ? [] : path);
   if (data === undefined) return undefined;
-  const { ssh, address = sshTarget(ssh)?.host ?? '', name, zone, state } = data;
+  const { ssh, address = sshTarget(ssh)?.host ?? '' } = data;
   const example = `{"ssh": "${ssh}", "address": "10.0.0.${id}"}`;
   if (!isIPv4(address)) report(`${address} is a name, and servers need an IPv4 address; write ${example}`);
   else if (!isReachable(address)) report(`no other machine reaches it at ${address}; write ${example}`);
-  else
-    return {
-      ssh,
-      address,
-      ...(name !== undefined && { name }),
-      ...(zone !== undefined && { zone }),
-      ...(state !== undefined && { state }),
-    };
+  else return { ssh, address, ...optionalFields(data) };
   return undefined;
 }
 

@@ -1,6 +1,6 @@
 /** What to tell about a machine of `hosts` that cannot be asked, and about commands on one that can. Pure. */
 import { commandName } from '../../base/commands.mjs';
-import { isLost, machineName, sshTarget, withoutLost, type Machine } from '../../cluster/hosts.js';
+import { isLost, machineName, optionalFields, sshTarget, withoutLost, type Machine } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
 import { maximumNodes } from '../../cluster/topology.js';
 import { dockerAt } from '../access/docker-errors.js';
@@ -29,13 +29,8 @@ export function lostAdvice(machines: readonly Machine[], ids: readonly number[])
 }
 
 /** The shortest form of a machine in `hosts`. */
-function asWritten({ ssh, address, name, zone, state }: Machine) {
-  const more = {
-    ...(sshTarget(ssh)?.host !== address && { address }),
-    ...(name !== undefined && { name }),
-    ...(zone !== undefined && { zone }),
-    ...(state !== 'active' && { state }),
-  };
+function asWritten({ ssh, address, ...rest }: Machine) {
+  const more = { ...(sshTarget(ssh)?.host !== address && { address }), ...optionalFields(rest) };
   return Object.keys(more).length === 0 ? ssh : { ssh, ...more };
 }
 
