@@ -113,7 +113,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   const poolers = poolersSentence(companions);
   const exporter = exporterSentence(companions);
   const tls = tlsChanges(plan, sentInState(plan) !== undefined);
-  const version = versionsOf(plan);
+  const version = versionHookTrigger(plan, 'version');
   // If hooks run without one of these changes, they belong to an interrupted deploy.
   const explained =
     deployed.length === 0 ||
@@ -157,8 +157,8 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   };
 }
 
-/** A trigger of the hook Version. */
-function versionsOf({ resources }: TerraformPlan, trigger = 'version'): ClusterChanges['version'] {
+/** A trigger of the hook Version, before and after the deploy. */
+function versionHookTrigger({ resources }: TerraformPlan, trigger: string): ClusterChanges['version'] {
   const hook = resources.get(hookAddress('version'));
   const [before, after] = [hook?.before, hook?.after].map((side) => {
     const value = field(side, trigger, 'triggers_replace');
@@ -169,8 +169,9 @@ function versionsOf({ resources }: TerraformPlan, trigger = 'version'): ClusterC
 
 function placementOf(plan: TerraformPlan, nodes: readonly NodeChange[]): ClusterChanges['placement'] {
   // a deploy that has failed may have taken Version out of the state
-  if (versionsOf(plan).before === undefined) return { preferredPrimary: undefined, zones: false };
-  const [{ before: from, after: to }, zones] = [versionsOf(plan, 'preferredPrimary'), versionsOf(plan, 'zones')];
+  if (versionHookTrigger(plan, 'version').before === undefined) return { preferredPrimary: undefined, zones: false };
+  const { before: from, after: to } = versionHookTrigger(plan, 'preferredPrimary');
+  const zones = versionHookTrigger(plan, 'zones');
   const keepsMachines = nodes.every(({ action }) => action !== 'added' && action !== 'removed');
   return {
     preferredPrimary: from === to ? undefined : { from, to },
