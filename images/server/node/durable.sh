@@ -8,9 +8,7 @@ durable_write() {
   if has_content "$path" "$content"; then
     return 0
   fi
-  printf '%s' "$content" >"$aside"
-  sync "$aside"
-  durable_rename "$aside" "$path"
+  printf '%s' "$content" >"$aside" && sync "$aside" && durable_rename "$aside" "$path" # also where errexit is off
 }
 
 # has_content <path> <content>: `read` succeeds only if it meets a zero byte, which no expected content has.

@@ -45,6 +45,7 @@ expect_no_majority() {
 
 # ask_loop <file> <what>: records a request and stops PostgreSQL, so that the main loop handles it.
 ask_loop() {
+  ! { is_following || is_demoted; } || fail "this server is demoted, or belongs to a standby cluster; only a promotion makes it writable"
   make_private_directory "$cluster_dir"
   durable_write "$1" "$2"$'\n'
   signal_postmaster INT

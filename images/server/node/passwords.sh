@@ -97,11 +97,15 @@ set_new_passwords() {
 }
 
 # The replication password is always new, so that no server of the former cluster can stream from this one.
-new_passwords() {
+new_replication_password() {
   printf '%s;\n' \
     'SET scram_iterations = 1' \
     "ALTER ROLE pgraft_replication PASSWORD $(sql_literal "$(read_line "${secret_files[replication_password]}")")" \
     'RESET scram_iterations'
+}
+
+new_passwords() {
+  new_replication_password
   [[ ! -e "$keep_passwords_file" ]] || return 0
   printf '%s;\n' \
     "ALTER ROLE postgres PASSWORD $(sql_literal "$(read_line "${secret_files[superuser_password]}")")" \

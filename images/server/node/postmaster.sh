@@ -17,6 +17,7 @@ start_postmaster() {
   rm -f "$archiving_file" "$exit_cause_file"
   rm -f "$archive_spool_dir"/*.history.ok # each promotion asks the archive which of them it has
   set_owned_options
+  ! is_following || add_follower_options
   if has_in_place_tablespace; then
     owned_options+=(-c allow_in_place_tablespaces=on)
   fi
@@ -44,7 +45,7 @@ has_in_place_tablespace() {
 request_stop() {
   stopping=1
   if [[ -n "$postmaster_pid" ]]; then
-    if [[ "$(postmaster_status)" == ready ]]; then
+    if [[ "$(postmaster_status)" == ready ]] && ! is_following; then
       step_down
     fi
     kill "-$stop_signal" "$postmaster_pid" 2>/dev/null || true
@@ -98,6 +99,26 @@ signal_postmaster() {
   if postgresql_runs && [[ "$pid" =~ ^[0-9]+$ ]]; then
     kill "-$1" "$pid" 2>/dev/null || true # it may have just exited
   fi
+}
+
+# stop_postgresql: for a command that has left a mark, by which the main loop does not start it again.
+stop_postgresql() {
+  clock
+  local until=$((now + 120000)) again=0
+  while postgresql_runs; do
+    ((now < until)) || fail "PostgreSQL has not stopped in 2 minutes; see the log"
+    ((now < again)) || signal_postmaster INT
+    ((now < again)) || again=$((now + 500))
+    tick 0.01
+    clock
+  done
+}
+
+# quit_postmaster: for one that was started although such a command had found nothing to stop. It misses early signals.
+quit_postmaster() {
+  until wait_gone "$postmaster_pid" 10; do
+    kill -QUIT "$postmaster_pid" 2>/dev/null || true
+  done
 }
 
 # stop_postmaster: a fast shutdown, then an immediate one if that takes too long.

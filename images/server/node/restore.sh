@@ -144,16 +144,20 @@ restored_query() {
   PGOPTIONS="$superuser_options" psql -XAtq --set ON_ERROR_STOP=1 --host "$restore_dir" --username postgres --dbname postgres --command "$1" </dev/null
 }
 
+readonly disable_subscriptions='UPDATE pg_subscription SET subenabled = false'
+readonly drop_archive_records='DROP TABLE IF EXISTS pgraft_archive_gaps, pgraft_archive_faults, pgraft_archives, pgraft_damaged_wal'
+readonly record_lost_slots="INSERT INTO pgraft_lost_slots SELECT slot_name, database, 'restored' FROM pgraft_known_slots ON CONFLICT DO NOTHING;"
+
 # detach_from_origin: the original cluster may still run, and keeps its subscriptions and its archive.
 detach_from_origin() {
-  restored_query "UPDATE pg_subscription SET subenabled = false; DROP TABLE IF EXISTS pgraft_archive_gaps, pgraft_archive_faults, pgraft_archives, pgraft_damaged_wal" ||
+  restored_query "$disable_subscriptions; $drop_archive_records" ||
     fail "the restored data does not take changes; see the lines before"
 }
 
 # give_up_slots: prints the logical slots that the data knows, since no backup has them. They are recorded as lost (R35),
 # but not in a copy beside the original cluster, where their consumers stay.
 give_up_slots() {
-  local known record="INSERT INTO pgraft_lost_slots SELECT slot_name, database, 'restored' FROM pgraft_known_slots ON CONFLICT DO NOTHING;"
+  local known record="$record_lost_slots"
   known="$(restored_query "SELECT to_regclass('pg_catalog.pgraft_known_slots')")" ||
     fail "the restored data cannot be read; see the lines before"
   [[ -n "$known" ]] || return 0

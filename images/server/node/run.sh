@@ -44,6 +44,8 @@ restart_entry_point() {
 # drain_log: the EXIT trap. Flushes the last log lines before the container ends.
 drain_log() {
   stop_voter
+  stop_fetcher
+  stop_follow_health
   kill "${backups_pid:-}" "${upkeep_pid:-}" 2>/dev/null || true
   exec >/dev/null 2>&1
   wait_gone "$pump_pid" 2000 || true
@@ -69,6 +71,12 @@ run_iteration() {
   local reason=''
   if is_upgrade_marked; then
     await_upgrade
+    return
+  elif is_following; then
+    follow_source
+    return
+  elif is_demoted; then
+    await_demoted
     return
   fi
   if [[ -z "$volume_checked" ]] || reinit_requested; then
@@ -119,7 +127,7 @@ get_data() {
   local wanted
   set_phase waiting "no data yet: waits for pgraft-node configure and then initialize or clone"
   note "waits for initialize or clone: there is no data yet"
-  while ((!stopping)) && [[ ! -s "$request_file" && ! -s "$last_resort_file" ]]; do
+  while ((!stopping)) && [[ ! -s "$request_file" && ! -s "$last_resort_file" ]] && ! is_following; do
     if [[ ! -f "$token_file" ]] && is_configured; then
       return # not part of a bootstrap, so the next iteration clones without a request
     fi
@@ -171,6 +179,7 @@ run_postgresql() {
   started="$now"
   start_postmaster
   set_phase running "$last_end" "$last_reason" # shown until it accepts connections
+  ! is_demoted || quit_postmaster
   await_postmaster
   if ((stopping)); then
     set_phase stopping
@@ -179,7 +188,7 @@ run_postgresql() {
     return
   fi
   list_last_wal
-  ! is_upgrade_marked || return 0
+  ! is_upgrade_marked && ! is_demoted || return 0
   clock
   lived=$((now - started))
   if rejoin_pending; then

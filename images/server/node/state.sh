@@ -49,8 +49,19 @@ command_state() {
   if is_superseded; then
     printf 'superseded=yes\n'
   fi
+  print_site
   if [[ -n "$searching" && -n "$(search_obstacle)" ]]; then
     printf 'obstacle=%s\n' "$(search_obstacle)"
+  fi
+}
+
+# print_site: nothing for a server of a cluster that accepts writes.
+print_site() {
+  if is_following; then
+    is_promoting && printf 'site=promoting\n' || printf 'site=following\n'
+    print_follow_status
+  elif is_demoted; then
+    printf 'site=demoted\n'
   fi
 }
 
@@ -165,6 +176,7 @@ command_health() {
   [[ "$phase" == running ]] || fail "PostgreSQL does not run: $phase; $(recorded_message)"
   pg_isready --quiet --host "$socket_dir" --timeout 2 ||
     fail "PostgreSQL accepts no connections; see the log"
+  ! is_following || return 0
   worker_state="$(
     PGCONNECT_TIMEOUT=2 PGOPTIONS="$superuser_options -c statement_timeout=2000" psql -X -A -t -q --host "$socket_dir" \
       --username postgres --dbname postgres --command 'SELECT pgraft_get_worker_state()' 2>&1

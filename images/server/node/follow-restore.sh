@@ -1,0 +1,85 @@
+# shellcheck shell=bash
+#
+# Gives a server of a standby cluster its data, from a backup of the source (follow.sh).
+
+copy_source() {
+  set_phase cloning "restores a backup of its source${last_end:+, again ($last_end)}" copying
+  run_step restore_source
+  last_end='' last_reason=''
+  ((child_status != 0 && !stopping)) || return 0
+  last_end="$(step_failure)"
+  set_phase waiting "$last_end" crashing
+  pause_for 5000
+}
+
+# restore_source: a step of the main loop. The former data stays until the copy is whole, if there is room for both.
+restore_source() {
+  local copy source delay info label last output
+  read_source
+  use_source
+  lock_data
+  leave_own_cluster
+  rm -f "$seed_file"
+  if ((major != PG_MAJOR)); then # the deploy has checked that the archive is of the declared version
+    remove_directory "$version_dir"
+    return
+  fi
+  expect_store "$restore_dir/store"
+  info="$(archive_info --config-include-path="$restore_dir/store")"
+  choose_backup
+  remove_directory "$new_data_dir"
+  remove_directory "$spool_dir"
+  measure_room
+  if has_data && ((free_bytes < $(with_wal "$(size_of "$data_dir")") + reserve_bytes)); then
+    note "there is no space for a copy beside the old data: removing that first"
+    discard_directory "$data_dir"
+  fi
+  fetch_backup latest --set="$label" >"$restore_dir/copied" ||
+    fail "backup $label was not restored: $(store_problem "$(cat "$restore_dir/output")")"
+  rm -f "$new_data_dir"/pgraft.* "$new_data_dir/postmaster.opts"
+  sync --file-system "$new_data_dir"
+  durable_remove "$follow_dir/copy" "$follow_fault_file"
+  store_history
+  set_aside "$data_dir"
+  durable_rename "$new_data_dir" "$data_dir"
+  durable_write "$follow_dir/copy" "$copy $last"$'\n'
+  rm -f "$restore_dir"/{copied,listed,obstacle,newer}
+  await_discarded
+}
+
+# leave_own_cluster: from here on, what this volume had never votes, leads or archives again.
+leave_own_cluster() {
+  make_private_directory "$raft_dir"
+  find "$raft_dir" -mindepth 1 -delete
+  sync "$raft_dir"
+  forget_archive
+  durable_remove "$system_identifier_file" "$request_file" "$last_resort_file" "$reinit_file" "$lower_file" "$demoted_file"
+  remove_directory "$copy_dir"
+  remove_directory "$old_data_dir"
+}
+
+# choose_backup: sets restore_source's `label` and `last`, and plans the replay. A delayed copy begins with the newest backup
+# that is as old as its delay, or else with the oldest.
+choose_backup() {
+  local backup backups name segment end_lsn end_time
+  [[ "$info" =~ '"id":"'([0-9-]+)'","max":' ]] || fail "the archive of cluster $source has no backup; make one there"
+  [[ "${BASH_REMATCH[1]%-*}" == "$major" ]] ||
+    fail "the archive is of PostgreSQL ${BASH_REMATCH[1]%-*}, which $major cannot read; set postgresVersion to that"
+  archive_path="archive/pgraft/${BASH_REMATCH[1]}"
+  mapfile -t backups < <(list_backups "$info")
+  ((${#backups[@]} > 0)) || fail "the archive of cluster $source has no backup; make one there"
+  read -r _ _ segment _ <<<"${backups[0]}"
+  # An archive that was begun in a running cluster has no history file until the next promotion.
+  follow_timelines 00000000 "$segment"
+  if [[ "$target_timeline" < "${segment:0:8}" ]]; then
+    keep_timeline "${segment:0:8}"
+  fi
+  label=''
+  for backup in "${backups[@]}"; do
+    read -r name _ segment end_lsn end_time <<<"$backup"
+    is_in_history "${segment:0:8}" $(($(lsn_number "$end_lsn") - 1)) || continue
+    label="$name" last="$segment"
+    ((delay > 0 && end_time > EPOCHSECONDS - delay)) || break
+  done
+  [[ -n "$label" ]] || fail "every backup of cluster $source ends in WAL that a failover has abandoned; make one there"
+}
