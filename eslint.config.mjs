@@ -164,6 +164,7 @@ export default tseslint.config(
       'scripts/commands/maintain.ts',
       'scripts/commands/stacks.ts',
       'scripts/operations/machines/lock.ts',
+      'scripts/operations/sites/reach-source.ts',
     ],
     rules: { 'access/layer': ['error', 'child_process'] },
   },

@@ -21,5 +21,6 @@ export type {
   PgraftRestore,
   PgraftRole,
   PgraftS3Store,
+  PgraftStandby,
   PgraftTls,
 } from './constructs/setting-props.js';

@@ -20,6 +20,8 @@ export const commands = {
   backup: 'make a backup now, or rehearse a restore',
   backups: 'the backups that there are, and the moments that can be restored',
   restore: 'one database or a cluster from a backup, beside this one or in place of a lost one',
+  follow: "give a standby cluster its source's newest archive",
+  promote: 'have a standby cluster accept writes in place of its source',
   'rotate-key': 'change the key that the servers prove to each other',
   'rotate-password': 'give a role a new generated password',
   'rotate-tls': "replace the cluster's TLS certificate and its key",

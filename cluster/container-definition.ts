@@ -169,6 +169,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
     },
     reloadable: reloadableLines(settings),
     ...(settings.backup !== undefined && { backup: settings.backup }),
+    ...(settings.standbyOf !== undefined && { standbyOf: settings.standbyOf }),
     ...(tls !== undefined && { tls }),
     limits: declaredLimits({ ...settings.postgresSettings, ...senderLimit(settings.maxConsumers) }),
     ...(settings.dropDatabases !== undefined && { dropDatabases: [...settings.dropDatabases] }),

@@ -15,6 +15,7 @@ import { decodeCatalog, type Catalog } from './catalog.js';
 import { hookNames, hookTable, nodeId, type HookName, type InputOf } from './hooks.js';
 import { backupSettings } from './settings/backup.js';
 import { restoreRequest } from './settings/restore.js';
+import { standbySettings } from './settings/standby.js';
 
 /** Environment variable with the resource's input. */
 export const hookInputVariable = 'PGRAFT_HOOK_INPUT';
@@ -118,6 +119,8 @@ export const hookClusterSchema = z.strictObject({
   reloadable: z.string(),
   /** @default - there are none */
   backup: backupSettings,
+  /** @default - it follows no cluster */
+  standbyOf: standbySettings,
   /** A `DeclaredTls`. @default - there is no TLS */
   tls: z
     .strictObject({

@@ -42,6 +42,10 @@ export function checkProps(
   }
   for (const { message } of beginEmptyReason.optional().safeParse(beginEmpty).error?.issues ?? [])
     mistakes.push(`beginEmpty = ${JSON.stringify(beginEmpty)} (${source}): ${message}`);
+  if (restoreFrom !== undefined && props.standbyOf !== undefined)
+    mistakes.push(
+      `restoreFrom (${source}): with standbyOf, a cluster without data begins with its source's; remove one of them`,
+    );
   try {
     const settings = checkSettings(values, source);
     if (mistakes.length === 0) return settings;

@@ -151,6 +151,12 @@ export interface PgraftSettings {
    */
   readonly backup?: boolean | PgraftBackup | undefined;
   /**
+   * The cluster whose backup store this one follows, read-only, until it is promoted. A cluster that has data of its
+   * own does so only after the command `follow`.
+   * @default - none
+   */
+  readonly standbyOf?: PgraftStandby | undefined;
+  /**
    * A session address that follows the primary, and transaction pools for writes and reads; `true` for all defaults.
    * @default - none
    */
@@ -238,6 +244,23 @@ export interface PgraftS3Store {
    * @default - static keys
    */
   readonly metadataService?: string | undefined;
+}
+
+export interface PgraftStandby {
+  /**
+   * The `prefix` of the source.
+   */
+  readonly cluster: string;
+  /**
+   * The source's `backup.s3`.
+   * @default - this cluster's `backup.s3`
+   */
+  readonly s3?: PgraftS3Store | undefined;
+  /**
+   * How long archived WAL waits before it is replayed, such as `30min` or `1h`.
+   * @default - none
+   */
+  readonly delay?: string | undefined;
 }
 
 export interface PgraftPooler {

@@ -7,7 +7,9 @@ groups:
     rules:
       - alert: PgraftNoWrites
         # servers that are down have no metrics, but a target that is not up
-        expr: (max by (cluster) (pgraft_writable) or 0 * max by (cluster) (up{job="pgraft"})) < 1
+        expr: >-
+          (max by (cluster) (pgraft_writable) or 0 * max by (cluster) (up{job="pgraft"})) < 1
+          unless on (cluster) pgraft_standby_cluster_following
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -49,6 +51,26 @@ groups:
           description: >-
             If {{ $labels.instance }} failed now, no other server would take over ({{ $labels.reason }}). npm run status says
             under Failover what is missing. Usually a server is down: bring it back before you do anything else to the cluster.
+
+      - alert: PgraftStandbyClusterLags
+        expr: pgraft_standby_cluster_lag_seconds - pgraft_standby_cluster_delay_seconds > 300
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} lags behind the source of standby cluster {{ $labels.cluster }}'
+          description: >-
+            Archived WAL has waited more than five minutes beyond the declared delay, so a promotion would take longer or lose more.
+            npm run status says whether the replay is slow, or the archive cannot be read.
+
+      - alert: PgraftStandbyClusterNotFollowing
+        expr: pgraft_standby_cluster_following == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} does not follow the source of standby cluster {{ $labels.cluster }}'
+          description: >-
+            It serves no reads, or gets no further WAL. npm run status says why. After a new archive of the source, or a failover
+            that has abandoned archived WAL, npm run follow restores it.
 
       - alert: PgraftLinkBroken
         expr: max by (cluster, from, to, port) (pgraft_link_broken) == 1

@@ -15,8 +15,8 @@ interface Subcommand {
   readonly run: () => Promise<number>;
 }
 
-/** `stacks` is for our own use, and the launcher refuses it. */
-const subcommands: Readonly<Record<keyof typeof commands | 'stacks', () => Promise<Subcommand>>> = {
+/** `stacks` and `demote` are for our own use, and the launcher refuses them. */
+const subcommands: Readonly<Record<keyof typeof commands | 'stacks' | 'demote', () => Promise<Subcommand>>> = {
   start: async () => import('./commands/start.js'),
   status: async () => import('./commands/status.js'),
   url: async () => import('./commands/url.js'),
@@ -33,6 +33,8 @@ const subcommands: Readonly<Record<keyof typeof commands | 'stacks', () => Promi
   backup: async () => import('./commands/backup.js'),
   backups: async () => import('./commands/backups.js'),
   restore: async () => import('./commands/restore.js'),
+  follow: async () => import('./commands/follow.js'),
+  promote: async () => import('./commands/promote.js'),
   'rotate-key': async () => import('./commands/rotate-key.js'),
   'rotate-password': async () => import('./commands/rotate-password.js'),
   'rotate-tls': async () => import('./commands/rotate-tls.js'),
@@ -40,6 +42,7 @@ const subcommands: Readonly<Record<keyof typeof commands | 'stacks', () => Promi
   recover: async () => import('./commands/recover.js'),
   adopt: async () => import('./commands/adopt.js'),
   destroy: async () => import('./commands/destroy.js'),
+  demote: async () => import('./commands/demote.js'),
   stacks: async () => import('./commands/stacks.js'),
 };
 
@@ -68,7 +71,7 @@ if (name === '' || name.startsWith('-')) {
     });
   }
 } else {
-  if (name !== 'stacks') expectCommand(name);
+  if (name !== 'stacks' && name !== 'demote') expectCommand(name);
   const { command, run } = await subcommands[name]();
   const findAndRun = async () => {
     await findClusterFor(name);

@@ -37,7 +37,7 @@ function endpointMistake(address: string): string | undefined {
   return 'not the host of an https store; write it as s3.eu-central-1.amazonaws.com, or as host:port';
 }
 
-const s3 = objectLike('{"bucket": "…", "endpoint": "…"}', {
+export const s3Store = objectLike('{"bucket": "…", "endpoint": "…"}', {
   // pgBackRest refuses these for every store, since it verifies certificates
   bucket: text('the name of the bucket').refine((name) => !name.includes('.'), {
     error: 'has a dot, and pgBackRest cannot use such a bucket over TLS; choose a bucket without dots in its name',
@@ -77,7 +77,7 @@ const settings = objectLike('{"schedule": "02:00"}, or true', {
     .describe(
       'Limit of the WAL queue while the backup store is unavailable, in MiB. Beyond it WAL is dropped, which leaves a gap in the archive until the next backup',
     ),
-  s3: s3.optional().meta({ propDefault: 'a Docker volume on this machine' }),
+  s3: s3Store.optional().meta({ propDefault: 'a Docker volume on this machine' }),
   recipients: recipientList.optional().meta({
     title: 'readonly string[]',
     description:
@@ -89,7 +89,7 @@ const settings = objectLike('{"schedule": "02:00"}, or true', {
 export const backupSettings = optional(settings.meta({ title: 'PgraftBackup' }));
 
 export type BackupSettings = Readonly<z.output<typeof settings>>;
-export type S3Store = Readonly<z.output<typeof s3>>;
+export type S3Store = Readonly<z.output<typeof s3Store>>;
 
 /** What `backup: true` means. */
 export const defaultBackupSettings: BackupSettings = settings.parse({});

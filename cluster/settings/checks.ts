@@ -10,6 +10,7 @@ import { clusterTopology, hostPorts, type HostPort } from '../topology.js';
 import { archivingSettings } from './backup.js';
 import { referenceMistakes } from './catalog.js';
 import { isSetting, schema, settingNames, type ClusterSettings, type Key } from './schema.js';
+import { standbyMistake } from './standby.js';
 import { isInRange } from './subnet.js';
 import { lastPort } from './types.js';
 
@@ -69,6 +70,9 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[], { i
     ...logicalMistakes(settings, given),
     ...hostsMistakes(settings, given, inCode),
     ...preferenceMistakes(settings, given),
+    ...[standbyMistake(settings) ?? []]
+      .flat()
+      .map((cause) => mistake('standbyOf', given.get('standbyOf')?.written, given.get('standbyOf')?.source, cause)),
     ...tlsMistakes(settings, given),
     ...subnetMistakes(settings, given),
     ...referenceMistakes(settings).map(({ path: [key, ...rest], value, cause }) =>

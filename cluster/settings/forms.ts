@@ -38,6 +38,12 @@ export const asHosts: Form = {
   inCode: ", such as `{ 1: 'root@10.0.0.1', 2: 'root@10.0.0.2', 3: 'root@10.0.0.3' }`",
 };
 
+export const asStandby: Form = {
+  type: 'PgraftStandby',
+  fromText: (text) => (text.trimStart().startsWith('{') ? json(text) : { cluster: text.trim() }),
+  inText: ': its prefix, or a JSON object, such as `{"cluster": "east", "delay": "1h"}`',
+};
+
 export const asPostgresSettings: Form = {
   type: 'Readonly<Record<string, string | number | boolean>>',
   fromText: json,

@@ -28,14 +28,17 @@ export function propsSource(): string {
     'export interface PgraftSettings {',
     ...members,
     '}',
-    ...[
-      ...props.map((key) => settingTable[key].schema),
-      hostSettings,
-      roleSettings,
-      databaseSettings,
-      extensionSettings,
-      restoreRequest,
-    ].flatMap(interfacesIn),
+    // two settings may have an object of one kind
+    ...new Set(
+      [
+        ...props.map((key) => settingTable[key].schema),
+        hostSettings,
+        roleSettings,
+        databaseSettings,
+        extensionSettings,
+        restoreRequest,
+      ].flatMap(interfacesIn),
+    ),
   ].join('\n');
 }
 
@@ -45,14 +48,14 @@ function interfacesIn(schema: z.ZodType): string[] {
   if (!(object instanceof z.ZodObject)) return [];
   const fields = Object.entries<z.ZodType>(object.shape);
   const { description } = metadataOf(object);
-  return [
+  const own = [
     '',
     ...(description === undefined ? [] : [`/** ${description}. */`]),
     `export interface ${typeOf(object)} {`,
     ...fields.flatMap(([name, field]) => member(name, field, typeOf(field), metadataOf(field))),
     '}',
-    ...fields.flatMap(([, field]) => interfacesIn(field)),
   ];
+  return [own.join('\n'), ...fields.flatMap(([, field]) => interfacesIn(field))];
 }
 
 function member(name: string, schema: z.ZodType, type: string, { description, propDefault }: Metadata): string[] {

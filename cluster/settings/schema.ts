@@ -22,10 +22,12 @@ import {
   asNumber,
   asNumberOrText,
   asPostgresSettings,
+  asStandby,
   asText,
   type Form,
 } from './forms.js';
 import { hostsSettings } from './hosts.js';
+import { standbySettings } from './standby.js';
 import { subnetSetting } from './subnet.js';
 import { tlsSettings } from './tls.js';
 import { inLabel, inLimit, inPort, inVariable, type Trace } from './traces.js';
@@ -289,6 +291,14 @@ const entries = {
     form: asFeature('PgraftBackup', '{"schedule": "02:00", "days": 14}'),
     description: 'Backups with point-in-time recovery',
     see: '../guide/backups.md',
+  },
+  standbyOf: {
+    variable: 'PGRAFT_STANDBY_OF',
+    schema: standbySettings,
+    form: asStandby,
+    description:
+      'The cluster whose backup store this one follows, read-only, until it is promoted. A cluster that has data of its own does so only after the command `follow`',
+    see: '../guide/sites.md#a-standby-cluster',
   },
   pooler: {
     variable: 'PGRAFT_POOLER',

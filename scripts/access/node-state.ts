@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
 import type { Docker } from './docker.js';
+import { readFollowFacts, type FollowFacts } from './follow-facts.js';
 
 const schema = z.object({
   data: z.enum(['none', 'present']),
@@ -18,6 +19,8 @@ const schema = z.object({
   phase: z.enum(['waiting', 'initializing', 'cloning', 'rejoining', 'starting', 'running', 'stopping', 'refused']),
   /** Why the node is in this phase. Only reasons that affect waiting are listed; others are empty. */
   reason: z.enum(['', 'crashing', 'searching', 'copying', 'replaying', 'no-primary']).optional().catch(''),
+  /** Its part among sites. @default - its cluster accepts writes */
+  site: z.enum(['following', 'promoting', 'demoted']).optional(),
   system_identifier: z.string(),
   /** What it waits for, or why it refused. */
   message: z.string().transform(serverMessage),
@@ -29,7 +32,11 @@ const schema = z.object({
 
 type AnsweredState = z.infer<typeof schema>;
 
-export type NodeState = AnsweredState & { readonly reason: NonNullable<AnsweredState['reason']> };
+export type NodeState = AnsweredState & {
+  readonly reason: NonNullable<AnsweredState['reason']>;
+  /** @default - it belongs to no standby cluster */
+  readonly follow?: FollowFacts;
+};
 
 /** A node's answer, or why there is none. */
 export type NodeAnswer =
@@ -64,7 +71,8 @@ export function readState(text: string): NodeAnswer {
   const result = schema.safeParse({ system_identifier: '', message: '', ...Object.fromEntries(pairs) });
   if (result.success) {
     const { data } = result;
-    return { asked: true, state: { ...data, reason: data.reason ?? legacyReason(data) } };
+    const follow = readFollowFacts(text);
+    return { asked: true, state: { ...data, reason: data.reason ?? legacyReason(data), ...(follow && { follow }) } };
   }
   const fields = [...new Set(result.error.issues.map((issue) => issue.path.join('.')))].join(', ');
   return { asked: false, problem: `pgraft-node state answered without a valid ${fields}` };

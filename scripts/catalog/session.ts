@@ -6,7 +6,7 @@ import { found, notYet, waitUntil } from '../lib/wait.js';
 import { openClusterSql, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
 import type { SessionOptions, Sql } from '../access/sql.js';
-import { primaryOf } from '../access/view.js';
+import { primaryOf, type NodeView } from '../access/view.js';
 
 export interface QueryOptions {
   /** @default postgres */
@@ -75,8 +75,22 @@ export function queryOf(live: Live, endpoint: Endpoint): Query {
 
 /** A query for the primary. @throws UserError when there is none for half a minute */
 export async function awaitPrimary(live: Live): Promise<Query> {
+  return awaitServer(live, async () => primaryOf(await readExistingCluster(live, { askEntryPoint: false })));
+}
+
+/** Like awaitPrimary(), but any server of a standby cluster will do. */
+export async function awaitReader(live: Live): Promise<Query> {
+  const follows = ({ entryPoint }: NodeView) =>
+    entryPoint?.asked === true && entryPoint.state.follow?.replayed !== undefined;
+  return awaitServer(live, async () => {
+    const view = await readExistingCluster(live);
+    return primaryOf(view) ?? view.nodes.find(follows);
+  });
+}
+
+async function awaitServer(live: Live, find: () => Promise<NodeView | undefined>): Promise<Query> {
   const probe = async () => {
-    const endpoint = primaryOf(await readExistingCluster(live, { askEntryPoint: false }))?.endpoint;
+    const endpoint = (await find())?.endpoint;
     const query = endpoint && queryOf(live, endpoint);
     return query === undefined ? notYet('no server accepts writes') : found(query);
   };

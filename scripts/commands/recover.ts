@@ -15,6 +15,7 @@ import { describeSurvey, planRecovery } from '../operations/recovery/recover-pla
 import { recover } from '../operations/recovery/recover.js';
 import { settleCertificates, settlePasswords } from '../operations/recovery/settle-passwords.js';
 import { survey } from '../operations/recovery/survey.js';
+import { refuseDemotedArchive, refusePassiveSite } from '../operations/sites/refuse-recovery.js';
 import { paintFor } from '../status/format.js';
 import { withLive, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
@@ -45,11 +46,13 @@ export async function run(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   const report = openReport();
   const work = async (live: Live) => {
+    await refusePassiveSite(live);
     const view = await readExistingCluster(live);
     const surveyed = await survey(live, view);
     for (const line of describeSurvey(surveyed)) report.note(line);
     const plan = planRecovery(surveyed, given === undefined ? undefined : pickNode(surveyed.servers, given));
     if (plan.kind === 'stop') throw new UserError(plan.reason);
+    await refuseDemotedArchive(live, plan.chosen.container, report);
     const others = plan.others.map(({ container }) => container).join(', ');
     if (dryRun) {
       const rest = others === '' ? '' : `; ${others} would be added to it, their data rewound or cloned as needed`;

@@ -5,7 +5,7 @@ import { UserError } from '../lib/errors.js';
 import { changedPassword, isPlaceholder, unknownPassword } from '../state/secrets.js';
 import { fitsVerifier } from '../lib/verifier.js';
 import { withDeployedLive } from '../access/open.js';
-import { awaitPrimary } from '../catalog/session.js';
+import { awaitReader } from '../catalog/session.js';
 import { writeCredentials } from '../operations/clients/write-credentials.js';
 
 await main(async () => {
@@ -16,7 +16,7 @@ await main(async () => {
       throw new UserError(`no server of ${cluster.prefix} gives its secrets; start the servers, then deploy again`);
     if (isPlaceholder(secrets.application_password))
       throw new UserError(`the credentials were not written: ${unknownPassword(cluster.prefix)}, then deploy again`);
-    const query = await awaitPrimary(live);
+    const query = await awaitReader(live);
     // not by a login, which would also fail while the role or its database is closed on purpose
     const [app] = await query<{ verifier: string }>(
       "select coalesce(rolpassword, '') as verifier from pg_authid where rolname = 'app'",

@@ -22,6 +22,7 @@ import { openDocker } from '../access/docker.js';
 import { openClusterSql } from '../access/open.js';
 import { recoverFromServers } from '../access/recover-secrets.js';
 import { reconcileHook } from '../operations/reconcile/reconcile.js';
+import { beginSite } from '../operations/sites/reconcile-site.js';
 import { sendSizing } from '../operations/machines/sizing.js';
 
 await main(async () => {
@@ -34,6 +35,12 @@ await main(async () => {
   const docker = openDocker();
   const path = secretsPath(prefix);
   const report = openReport();
+  if (await beginSite(cluster, docker)) {
+    if (cluster.beginEmpty !== undefined) await carryMarkerOn(cluster, docker);
+    await reconcileHook('join', report);
+    recordMachines(cluster, { settled: true });
+    return 0;
+  }
   const source = await pendingRestore(cluster, docker);
   if (source !== undefined) forgetLostCluster(prefix);
   await prepareTls(cluster, source?.archive, { docker, report });

@@ -7,6 +7,7 @@ import { withDepartureTools } from '../operations/members/departure-tools.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
 import { releaseVolume } from '../operations/deploy/protect.js';
 import { removeMember } from '../operations/members/remove-member.js';
+import { passiveSite } from '../operations/sites/rules.js';
 import { openEngines } from '../access/engines.js';
 
 await main(async () => {
@@ -14,7 +15,9 @@ await main(async () => {
   if (input.present === 'yes') await expectTried(cluster);
   // this process owns the lock, because no later hook continues the removal
   const lock = openRollingUpdateLock(cluster.prefix, ownerOf(process.pid));
-  await withDepartureTools(cluster, lock, async (tools) => removeMember(input, tools));
+  await withDepartureTools(cluster, lock, async (tools) => {
+    if ((await passiveSite(cluster, tools.live.docker)) === undefined) await removeMember(input, tools);
+  });
   await releaseVolume(input.node, cluster, openEngines());
   return 0;
 });

@@ -5,7 +5,7 @@ import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
 import { withDeployedLive } from '../access/open.js';
 import { readLogins, unknownRolePassword } from '../catalog/passwords.js';
-import { awaitPrimary } from '../catalog/session.js';
+import { awaitReader } from '../catalog/session.js';
 import { writeLogins } from '../operations/clients/write-credentials.js';
 
 await main(async () => {
@@ -13,7 +13,7 @@ await main(async () => {
   const wanted = decodeLogins(readHookDeclaration(process.env));
   return withDeployedLive(cluster, async (live) => {
     const roles = wanted.map(({ role }) => role);
-    const known = await readLogins(roles, live, await awaitPrimary(live));
+    const known = await readLogins(roles, live, await awaitReader(live));
     const logins = wanted.map((login) => {
       const password = known.get(login.role)?.password;
       if (password !== undefined) return { ...login, password, volume: roleVolume(cluster.prefix, login) };

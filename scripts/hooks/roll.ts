@@ -5,6 +5,8 @@ import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withDepartureTools } from '../operations/members/departure-tools.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
 import { prepareReplacement } from '../operations/members/roll.js';
+import { awaitTurn } from '../operations/sites/reconcile-site.js';
+import { passiveSite } from '../operations/sites/rules.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('roll', process.env);
@@ -13,8 +15,10 @@ await main(async () => {
     return 0;
   }
   await expectTried(cluster);
-  await withDepartureTools(cluster, openRollingUpdateLock(cluster.prefix), async (tools) =>
-    prepareReplacement(input, tools),
-  );
+  await withDepartureTools(cluster, openRollingUpdateLock(cluster.prefix), async (tools) => {
+    if ((await passiveSite(cluster, tools.live.docker)) === undefined) return prepareReplacement(input, tools);
+    // no Check follows for a server that goes
+    if (input.node in cluster.definitions) await awaitTurn(input, tools.lock, tools.report);
+  });
   return 0;
 });

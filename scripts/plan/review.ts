@@ -16,6 +16,7 @@ import { procedureOf, type Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import { removalOf } from './removal.js';
 import { factsOf, type Facts, type Finding, type Outcome, type ReviewInput } from './situation.js';
+import { passiveRole, standbyJudgement, standbyRemarks } from './standby.js';
 import { upgradeOf, withUpgrade } from './upgrade.js';
 import { zonesReview, type ZonesReview } from './zones.js';
 
@@ -66,12 +67,22 @@ export function review(input: ReviewInput): Review {
   const { prefix, changes, remarks } = input;
   const facts = factsOf(input);
   const removal = removalOf(input, facts);
-  const { level, outcome, verdict, dangers, cares = [], nodes, procedure, backups } = removal ?? changeOf(input, facts);
+  const {
+    level,
+    outcome,
+    verdict,
+    dangers,
+    cares = [],
+    nodes,
+    procedure,
+    backups,
+  } = removal ?? standbyJudgement(input, facts) ?? changeOf(input, facts);
   const servers =
     removal === undefined ? changes.declared.length : nodes.filter(({ action }) => action === 'none').length;
   const stays = removal === undefined ? changes : undefined;
-  const machines = stays && machinesSentence(input);
-  const zones = stays && zonesReview(input, facts);
+  const isPassive = passiveRole(input, facts) !== undefined;
+  const machines = stays && !isPassive ? machinesSentence(input) : undefined;
+  const zones = stays && !isPassive ? zonesReview(input, facts) : undefined;
   const catalog = stays && input.catalog;
   return {
     cluster: prefix,
@@ -84,13 +95,19 @@ export function review(input: ReviewInput): Review {
       ...remarks,
       ...(changes.any ? [] : [input.newer ?? []].flat()),
       ...changes.tls.remarks,
-      ...(stays === undefined ? [] : [...linkRemarks(input), ...preferenceRemarks(input, facts)]),
+      ...(stays === undefined
+        ? []
+        : [...linkRemarks(input), ...preferenceRemarks(input, facts), ...standbyRemarks(input, facts)]),
       ...(catalog?.remarks ?? []),
       ...(changes.any ? [] : [...silenceSentences(input), ...idleRemarks(facts)]),
       ...(input.restore?.acts === false ? ['restoreFrom does nothing, because the cluster has data.'] : []),
       ...markerRemarks(input),
     ],
-    quorum: { before: groupOf(facts.voters.length), up: facts.up ?? null, after: groupOf(servers) },
+    quorum: {
+      before: groupOf(facts.voters.length),
+      up: (isPassive ? undefined : facts.up) ?? null,
+      after: groupOf(servers),
+    },
     data: dataOf({ nodes }, catalog?.dropped),
     procedure,
     addresses: stays?.addresses ?? null,

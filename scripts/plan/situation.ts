@@ -1,5 +1,6 @@
 /** The inputs and findings of a review, and the facts it derives from the running cluster. Pure. */
 import type { Machine } from '../../cluster/hosts.js';
+import type { StandbySettings } from '../../cluster/settings/standby.js';
 import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
 import { findNode, primaryOf, type ClusterView } from '../access/view.js';
 import type { Comparison } from '../verify/comparison.js';
@@ -45,6 +46,8 @@ export interface ReviewInput {
   readonly machines?: readonly Machine[] | undefined;
   /** The declared servers that `preferredPrimary` names. @default - it is not set */
   readonly preferred?: readonly number[] | undefined;
+  /** As declared. @default - it is not set */
+  readonly standbyOf?: StandbySettings | undefined;
   /** Why Terraform has trusted its state. @default - it has refreshed it, or the situation tells why not */
   readonly unrefreshed?: string | undefined;
   readonly others: readonly OtherCluster[];

@@ -253,7 +253,8 @@ function sameLocation(known: Archive['s3'], declared: S3Store | undefined): bool
   return (['bucket', 'endpoint', 'path'] as const).every((part) => known[part] === declared[part]);
 }
 
-function storeOf({ certificate, ...s3 }: S3Store, current: Archive | undefined): Store {
+/** @throws UserError when its keys or its certificate are missing */
+export function storeOf({ certificate, ...s3 }: S3Store, current: Archive | undefined): Store {
   const place = { ...s3, ...(certificate !== undefined && { certificate: readCertificate(certificate) }) };
   const access = accessTo(s3, current);
   if (access !== undefined) return withAccess(place, access);

@@ -15,6 +15,7 @@ import { dockerFor, isHeard, unaskedLeader, unreachableProblem } from './machine
 import { sizeText } from './format.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
+import { standbyMeaning, standbyOf, standbyProblems } from './standby.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
 import { upgradeProblems } from './upgrade.js';
 import { verificationProblems } from './verification-lines.js';
@@ -34,6 +35,9 @@ import prettyMs from 'pretty-ms';
 
 /** All problems, most severe first; empty when the cluster is healthy. */
 export function problemsOf(view: ClusterView): string[] {
+  const standby = standbyOf(view);
+  if (standby !== undefined)
+    return [...standbyProblems(view, standby, (node) => processProblem(view, node)), ...tlsProblems(view)];
   const found = [
     ...lostServerProblems(view),
     ...clusterProblems(view),
@@ -65,7 +69,8 @@ export function problemsOfMembers(view: ClusterView, except?: number): string[] 
 export function healthSentence(view: ClusterView): string {
   const problems = problemsOf(view);
   if (isLeaderUnknown(view)) return 'not healthy: its servers are too busy to tell whether a majority is up';
-  const { meaning } = quorumOf(view);
+  const standby = standbyOf(view);
+  const meaning = standby === undefined ? quorumOf(view).meaning : standbyMeaning(standby);
   return problems.length === 0 ? `healthy: ${meaning}` : `not healthy: ${meaning}`;
 }
 

@@ -20,6 +20,7 @@ import { readFailovers } from './recent-failovers.js';
 import { readSettingDifferences } from './setting-differences.js';
 import { poolerProblems, readExporters, readPoolers } from './sidecars.js';
 import { readSlots } from './slots.js';
+import { standbyOf } from './standby.js';
 import { openDetailReader, type DetailReader } from './unchecked.js';
 import { readUpgrade } from './upgrade.js';
 import type { Sql } from '../access/sql.js';
@@ -43,6 +44,9 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
     readPoolers(docker, objects, poolersDeadlines.usual),
   ]);
   if (cluster === undefined) return undefined;
+  // its companions wait for the promotion, and the other details are a primary's
+  if (standbyOf(cluster) !== undefined)
+    return { ...cluster, tls: await readTlsView(docker, { ...objects, poolers: [] }, cluster) };
   const isSlow = cluster.nodes.some(({ postgres }) => postgres.accepting && postgres.slow === true);
   const asksAgain = isSlow && poolerProblems({ ...cluster, poolers: quickly }).length > 0;
   const view = { ...cluster, poolers: asksAgain ? await readPoolers(docker, objects, poolersDeadlines.slow) : quickly };

@@ -11,6 +11,7 @@ import { preferenceLines } from './preferred-primary.js';
 import { protectionLines } from './protection.js';
 import { isNotableLag, remarksOf } from './remarks.js';
 import { slotLines } from './slot-lines.js';
+import { followFactsOf, followText, sourceLine, standbyOf, type StandbyView } from './standby.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
 import { verificationLines } from './verification-lines.js';
 import {
@@ -34,6 +35,8 @@ import { zonesThatMayFail } from './zones.js';
  * @param paint colours; without them, the first three blocks match the reference exactly
  */
 export function statusPage(view: ClusterView, paint: Paint = plain): string {
+  const standby = standbyOf(view);
+  if (standby !== undefined) return pageOf(standbyBlocks(view, standby, paint));
   const storage = storageLines(view);
   const blocks = [
     [paint.heading('=== Container Status ==='), ...containerLines(view, paint)],
@@ -55,7 +58,23 @@ export function statusPage(view: ClusterView, paint: Paint = plain): string {
       : [[paint.heading('=== Monitoring ==='), ...exportersIn(view).map(exporterLine)]]),
     [paint.heading('=== Health ==='), ...summaryLines(view, paint)],
   ];
+  return pageOf(blocks);
+}
+
+function pageOf(blocks: readonly (readonly string[])[]): string {
   return blocks.map((lines) => lines.join('\n')).join('\n\n');
+}
+
+/** Without a Raft group, there is no leader, no stream and no failover to show. */
+function standbyBlocks(view: ClusterView, standby: StandbyView, paint: Paint): string[][] {
+  const following = [sourceLine(standby), ...table(view.nodes, ({ container }) => container, followText)];
+  return [
+    [paint.heading('=== Container Status ==='), ...containerLines(view, paint)],
+    [paint.heading('=== PostgreSQL Status ==='), ...postgresLines(view, paint)],
+    ...(standby.source === undefined ? [] : [[paint.heading('=== Standby Cluster ==='), ...following]]),
+    ...(view.tls === undefined ? [] : [[paint.heading('=== TLS ==='), ...tlsLines(view.tls)]]),
+    [paint.heading('=== Health ==='), ...verdictLines(view, paint)],
+  ];
 }
 
 /** The page as JSON: the view and the conclusions drawn from it. */
@@ -66,6 +85,7 @@ export function statusJson(view: ClusterView): string {
     healthy: problems.length === 0,
     problems,
     remarks: remarksOf(view),
+    standby: standbyOf(view),
     leader: shownLeader(view)?.id ?? null,
     primary: primaryOf(view)?.id ?? null,
     term: newestTerm(view),
@@ -78,7 +98,7 @@ export function statusJson(view: ClusterView): string {
     }),
     quorum: { voters, up, needed, met: up >= needed },
     down: view.nodes
-      .filter((node) => isDown(node))
+      .filter((node) => isDown(node) && followFactsOf(node)?.replayed === undefined)
       .map((node) => ({ id: node.id, since: downSince(view, node) ?? null })),
   };
   return JSON.stringify({ ...conclusions, ...view }, undefined, 2);
@@ -206,17 +226,23 @@ function promotionText({ term, nodeId, timeline }: Promotion): string {
 
 function summaryLines(view: ClusterView, paint: Paint): string[] {
   const { up, voters, needed } = quorumOf(view);
-  const problems = problemsOf(view);
-  const sentence = `Cluster is ${healthSentence(view)}`;
   return [
     `Quorum: ${up} of ${voters} voters answer, ${needed} needed`,
     `Provider: ${view.provider}`,
     ...versionLines(view),
     ...protectionLines(view),
     ...verificationLines(view),
+    ...verdictLines(view, paint),
+    ...remarksOf(view).map((remark) => paint.notable(`- ${remark}`)),
+  ];
+}
+
+function verdictLines(view: ClusterView, paint: Paint): string[] {
+  const problems = problemsOf(view);
+  const sentence = `Cluster is ${healthSentence(view)}`;
+  return [
     problems.length === 0 ? paint.good(sentence) : paint.bad(sentence),
     ...problems.map((problem) => paint.bad(`- ${problem}`)),
-    ...remarksOf(view).map((remark) => paint.notable(`- ${remark}`)),
   ];
 }
 

@@ -2,6 +2,7 @@
 import { majority } from '../../cluster/quorum.js';
 import type { Clock } from '../lib/clock.js';
 import { votersOf } from './health.js';
+import { standbyOf } from './standby.js';
 import { primaryOf, type ClusterView } from '../access/view.js';
 
 // An election after a silent failure takes two seconds, and a busy machine may answer late.
@@ -21,6 +22,7 @@ export async function waitForLeader(
   for (;;) {
     const view = await read();
     if (view === undefined || primaryOf(view) !== undefined || !majorityRuns(view)) return view;
+    if (standbyOf(view) !== undefined) return view;
     if (clock.now() - start >= timeout) return view;
     await clock.sleep(pollInterval);
   }

@@ -3,6 +3,7 @@ import { declaredPolicy, type AccessPolicy } from '../../../cluster/access.js';
 import { covers, everywhere } from '../../../cluster/address-ranges.js';
 import type { Live } from '../../access/open.js';
 import { answeringObjects } from '../../access/docker.js';
+import { isPassive } from '../../access/site.js';
 import { endEverywhere, readPlaces } from '../../catalog/follow-up.js';
 import { describeSessions, type Client } from '../../catalog/open-sessions.js';
 import { awaitPrimary } from '../../catalog/session.js';
@@ -13,11 +14,19 @@ import { changeAccess, type AppliedAccess } from './apply.js';
 import { withoutWithdrawn } from './client-authorities.js';
 import { isRefused, poolerAddresses } from './server-rules.js';
 
-export async function enforceAccess({ cluster, catalog, hook, docker, report, withLive }: Run): Promise<void> {
+export async function enforceAccess({
+  cluster,
+  catalog,
+  hook,
+  site = {},
+  docker,
+  report,
+  withLive,
+}: Run): Promise<void> {
   const update = async (before: AccessPolicy) => {
     const declared = declaredPolicy(catalog, before);
     // in Version no step follows that would give a role its new CA
-    if (declared.clientAuthority === undefined || hook === 'version') return declared;
+    if (declared.clientAuthority === undefined || hook === 'version' || isPassive(site)) return declared;
     return withLive(async (live) => withoutWithdrawn(declared, live));
   };
   const applied = await changeAccess({ prefix: cluster.prefix, docker }, update, {
@@ -28,6 +37,10 @@ export async function enforceAccess({ cluster, catalog, hook, docker, report, wi
   if (applied === undefined) return;
   const { policy } = applied;
   if ([policy, ...policy.roles].every(({ allowFrom = everywhere }) => covers(allowFrom, everywhere))) return;
+  if (isPassive(site)) {
+    report.note('allowFrom is in force for new sessions; without a primary, open ones are not ended');
+    return;
+  }
   await report.step('every client is at an address that allowFrom admits', async () =>
     withLive(async (live) => endRefusedSessions(applied, live, report)),
   );

@@ -1,4 +1,5 @@
 /** The archive that a restore reads. The command and restoreFrom both ask here, so neither takes older data for the latest. */
+import { commandName } from '../../../base/commands.mjs';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { givePrivateKey } from '../../state/age-keys.js';
 import { archivesPath, existedAt, readArchives, withCurrentKeys, type Archive } from '../../state/archives.js';
@@ -47,16 +48,18 @@ export async function selectArchive(cluster: Cluster, options: SelectOptions): P
   const warn = (error: unknown): StoreContent => {
     if (!isOfStore(error)) throw error;
     report.note(`warning: later archives may be overlooked: ${error.message}`);
-    return { archives: [], sealed: [] };
+    return { archives: [], sealed: [], demoted: new Map() };
   };
   const own = await read(guess).catch((error: unknown) => {
-    if (isChosen) return warn(error);
+    // only the store knows whether a lost cluster was demoted
+    if (isChosen && !(isLost && guess.s3 !== undefined)) return warn(error);
     throw error;
   });
   // backups may have gone to another store since this copy of backups.json
   const readDeclared = async () => (backup === undefined || isChosen ? own : read(declaredStore(prefix, backup)));
   const declared = await readDeclared().catch(warn);
   const stored = new Map([...declared.archives, ...own.archives].map((one) => [one.name, one]));
+  if (isLost) refuseDemoted(prefix, [...stored.keys()], new Map([...declared.demoted, ...own.demoted]));
   const selected = (archive: Archive) => ({ archive, lastSegment: stored.get(archive.name)?.lastSegment });
   if (isChosen) return selected(guess);
 
@@ -77,6 +80,16 @@ export async function selectArchive(cluster: Cluster, options: SelectOptions): P
     `the store has a newer archive, ${end}, whose key is not in ${archivesPath(prefix)}; ` +
       `${isSealed ? `${givePrivateKey} of that archive` : 'put a newer copy of that file there'}, ` +
       `or accept the older data by giving ${guess.name} as ${option}`,
+  );
+}
+
+/** Whichever archive is chosen, the restored cluster would accept writes beside the one that took over (R46). */
+function refuseDemoted(prefix: string, names: readonly string[], demoted: StoreContent['demoted']): void {
+  const target = demoted.get(names.toSorted().at(-1) ?? '');
+  if (target === undefined) return;
+  throw new UserError(
+    `cluster ${prefix} is demoted in favour of cluster ${target}, so no restore makes it writable; give it standbyOf in place of the restore, ` +
+      `or restore its data under another name with ${commandName('restore', '--as')}`,
   );
 }
 

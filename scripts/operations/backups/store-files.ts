@@ -1,6 +1,6 @@
 /**
- * The files beside the archives in a backup store: sealed keys, and which archive continues which. The scripts use the
- * functions of pgraft-node, and get the store's keys by standard input.
+ * The files beside the archives in a backup store: sealed keys, which archive continues which, and demotions. The scripts
+ * use the functions of pgraft-node, and get the store's keys by standard input.
  */
 import type { Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
@@ -20,6 +20,8 @@ export interface StoreContent {
   readonly archives: readonly LineArchive[];
   /** The text of each sealed key, and its archive. */
   readonly sealed: readonly { readonly name: string; readonly text: string }[];
+  /** For each archive whose cluster is demoted, the one that took over. */
+  readonly demoted: ReadonlyMap<string, string>;
 }
 
 /** Needs no archive's key. @throws UserError; InterruptedError */
@@ -66,7 +68,7 @@ const putting = `
 
 const listing = String.raw`
   expect_store "$work/store"
-  names="$(in_store repo-ls --filter="^$1-[0-9]{8}-[0-9]{6}(\.json|\.[0-9a-f]+\.age)?$")"
+  names="$(in_store repo-ls --filter="^$1-[0-9]{8}-[0-9]{6}(\.json|\.demoted|\.[0-9a-f]+\.age)?$")"
   for name in $names; do
     if [[ "$name" == *.* ]]; then
       value="$(in_store repo-get "$name" | base64 -w 0)"
@@ -101,14 +103,31 @@ export async function putBeside(
   if (!ok) throw new UserError(`${container}: ${problem.replace(/^.*pgraft-node: /, '')}`);
 }
 
-/** Reads each store once. */
-export function openStores(prefix: string, reader: Reader): ReadStore {
+/** For putBeside(): the mark that keeps a restore from reviving a demoted cluster. Without a target it is lifted. */
+export function demotionFile({ name }: Archive, target: string | undefined): Map<string, string> {
+  return new Map([[`${name}.demoted`, `${target ?? ''}\n`]]);
+}
+
+/** Has a running server read that mark. @returns the cluster that took over, if any @throws UserError */
+export async function readDemotion(
+  archive: Archive,
+  { container, docker }: { readonly container: string; readonly docker: Docker },
+): Promise<string | undefined> {
+  const reading = `\n  [[ -z "$(in_store repo-ls --filter="^$1[.]demoted$" || echo unknown)" ]] || in_store repo-get "$1.demoted"`;
+  const options = { input: storeLines(archive).join('\n'), deadline: 20_000 };
+  const { ok, stdout, problem } = await docker.exec(container, shell(reading, archive.name), options);
+  if (!ok) throw new UserError(`${container}: ${problem.replace(/^.*pgraft-node: /, '')}`);
+  return stdout.trim() || undefined;
+}
+
+/** Reads each store once. @param asker the cluster that reads. @default - that of the archives */
+export function openStores(prefix: string, reader: Reader, asker = prefix): ReadStore {
   const contents = new Map<string, Promise<StoreContent>>();
   return async (store) => {
     const lines = storeLines(store);
     const content =
       contents.get(lines.join()) ??
-      follow(shell(listing, prefix), lines, { ...store, prefix }, reader).then(parseListing);
+      follow(shell(listing, prefix), lines, { ...store, prefix: asker }, reader).then(parseListing);
     contents.set(lines.join(), content);
     return content;
   };
@@ -123,15 +142,18 @@ export async function readLastCommit(archive: Archive, prefix: string, reader: R
 function parseListing(lines: readonly string[]): StoreContent {
   const archives = new Map<string, LineArchive>();
   const sealed: StoreContent['sealed'][number][] = [];
+  const demoted = new Map<string, string>();
   for (const [file = '', value = ''] of lines.map((line) => line.split(' '))) {
     const [name = ''] = file.split('.');
     const text = () => Buffer.from(value, 'base64').toString();
     if (file.endsWith('.age')) sealed.push({ name, text: text() });
-    else if (file.endsWith('.json')) archives.set(name, { ...archives.get(name), name, continues: linkIn(text()) });
+    else if (file.endsWith('.demoted')) {
+      if (text().trim() !== '') demoted.set(name, text().trim());
+    } else if (file.endsWith('.json')) archives.set(name, { ...archives.get(name), name, continues: linkIn(text()) });
     else if (value !== '')
       archives.set(name, { ...archives.get(name), name, lastSegment: /([0-9A-F]{24})-/.exec(value)?.[1] });
   }
-  return { archives: [...archives.values()], sealed };
+  return { archives: [...archives.values()], sealed, demoted };
 }
 
 /** A damaged record counts as a new line, so that the user chooses. */

@@ -64,11 +64,13 @@ export async function keepFormerPasswords(
   docker: Docker,
 ): Promise<void> {
   const { application_password: app, superuser_password: postgres } = secrets;
-  // a damaged file gives other text
-  const others = stored.filter(
-    (line) => /^[^\p{Cc}\uFFFD]+$/u.test(line) && !isAuthorityLine(line) && ![app, postgres].includes(line),
-  );
+  const others = passwordsAmong(stored).filter((line) => ![app, postgres].includes(line));
   if (others.length > 0) await recordPasswords(prefix, docker, { others });
+}
+
+/** A damaged file gives other text. */
+export function passwordsAmong(stored: readonly string[]): string[] {
+  return stored.filter((line) => /^[^\p{Cc}\uFFFD]+$/u.test(line) && !isAuthorityLine(line));
 }
 
 /**

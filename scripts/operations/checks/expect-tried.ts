@@ -20,6 +20,8 @@ import { refreshSecrets } from '../../access/recover-secrets.js';
 import { spreadServerRecords } from '../../access/server-records.js';
 import { copyTls } from '../../access/server-tls.js';
 import { serverVolumes } from '../../access/server-volumes.js';
+import { isPassive, readSiteIfKnown } from '../../access/site.js';
+import { pendingSource, siteRefusal } from '../sites/rules.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
 import { trialTitle } from '../deploy/deploy-lines.js';
@@ -124,6 +126,8 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
     });
     await repairLogins(cluster, tools);
   }
+  const site = await readSiteIfKnown(cluster.prefix, docker);
+  expectNone(merged({ refusals: [siteRefusal(cluster, site) ?? []].flat() }));
   // the hooks that follow need them, and would fail half-way
   await refreshSecrets(docker, cluster.prefix, cluster.server.image);
   await copyTls(cluster.prefix, docker);
@@ -133,10 +137,11 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   expectNone(ofData);
   for (const warning of ofData.warnings) report.note(`warning: ${warning}`);
   // once the roll has begun, it may be what makes the cluster healthy; Join applies these rules again
-  if (change.upgrades && !hasNewerImage(objects))
+  if (change.upgrades && !hasNewerImage(objects) && !isPassive(site))
     await withLive(cluster, async (live) => expectUpgradable(cluster, live, report)).catch((error: unknown) => {
       throw error instanceof UserError ? new UserError(`no server was changed: ${error.message}`) : error;
     });
+  await pendingSource(cluster, site, docker);
   // the hooks that follow would wait for the lost cluster's leader
   if ((await pendingRestore(cluster, docker, isRestoreDue)) !== undefined) forgetLostCluster(cluster.prefix);
   // after all rules, so that a refused deploy does not lock the former version out

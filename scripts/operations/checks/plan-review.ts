@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { commandName } from '../../../base/commands.mjs';
 import { hookCluster } from '../../../cluster/container-definition.js';
+import { hookAddress } from '../../../cluster/hooks.js';
 import { machinesOf } from '../../../cluster/hosts.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { lostAddresses } from '../../../cluster/machine-addresses.js';
@@ -38,7 +39,15 @@ import { declarationOf } from '../../plan/declaration.js';
 import { fromStateAlone } from '../../plan/limits.js';
 import { silentMachines } from '../../plan/machines.js';
 import { withoutCredentials } from '../../plan/redact.js';
-import { withHolders, withReleases, withRestarts, type ReviewInput, type Situation } from '../../plan/situation.js';
+import { passiveRole } from '../../plan/standby.js';
+import {
+  factsOf,
+  withHolders,
+  withReleases,
+  withRestarts,
+  type ReviewInput,
+  type Situation,
+} from '../../plan/situation.js';
 import { review, type Review } from '../../plan/review.js';
 import { readPlan, type TerraformPlan } from '../../plan/terraform-plan.js';
 import { costOfComparison, whyCompared } from '../../verify/comparison.js';
@@ -180,11 +189,22 @@ async function gather(prefix: string, situation: Situation, checked: Omit<Checke
     held,
     machines: checked.cluster?.machines,
     preferred: checked.cluster?.preferredPrimary === undefined ? undefined : preferredIds(checked.cluster),
+    standbyOf: checked.cluster?.standbyOf,
     ...findings,
   };
-  const { catalog, unchecked } = await checkCatalog(found, { ...checked, withDocker });
+  const { catalog, unchecked } =
+    passiveRole(found, factsOf(found)) === undefined
+      ? await checkCatalog(found, { ...checked, withDocker })
+      : { catalog: undefined, unchecked: uncheckedAccess(plan) };
   const { newer, unknown = [] } = withDocker ? await checkVersion(prefix, changes) : {};
   return { ...found, catalog, newer, unchecked: [...found.unchecked, ...unchecked, ...unknown] };
+}
+
+function uncheckedAccess({ resources }: TerraformPlan): string[] {
+  if ((resources.get(hookAddress('catalog'))?.action ?? 'none') === 'none') return [];
+  return [
+    'Whom allowFrom admits, and what the declared roles and databases change at a promotion: that takes a primary.',
+  ];
 }
 
 async function sentTo(situation: Situation, plan: TerraformPlan): Promise<SentSettings | undefined> {

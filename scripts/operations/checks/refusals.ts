@@ -19,6 +19,10 @@ import { tryTls } from '../tls/users-certificate.js';
 import { hasNewBucket, trySettings } from './trial.js';
 import type { PlannedUpgrade } from '../../plan/upgrade.js';
 import { findVersionChange, previewUpgrade, type VersionChange } from '../upgrade/check.js';
+import { UnreachableError } from '../../access/docker-errors.js';
+import { isPassive, readSiteIfKnown, type Site } from '../../access/site.js';
+import { isRefusal } from '../../lib/errors.js';
+import { pendingSource, siteRefusal } from '../sites/rules.js';
 import { hasImage } from '../../access/engines.js';
 
 export interface RuleTools {
@@ -59,14 +63,17 @@ export async function findRefusals(cluster: HookCluster, tools: RuleTools): Prom
   const change = await findVersionChange(cluster, objects, tools.docker);
   // the data's needs and the trial would only repeat it
   if (change.refusals.length > 0) return { refusals: [...change.refusals], unchecked: [], restarts: [], upgrade: null };
-  const { upgrade = null, ...ofUpgrade } = change.upgrades ? await previewUpgrade(cluster, { objects, isBuilt }) : {};
+  const site = await readSiteIfKnown(cluster.prefix, tools.docker);
+  const ofSite = await checkSite(cluster, site, isBuilt, tools);
+  const { upgrade = null, ...ofUpgrade } =
+    change.upgrades && !isPassive(site) ? await previewUpgrade(cluster, { objects, isBuilt }) : {};
   const [host, data, trial, tls] = await Promise.all([
     checkHost(cluster, objects, tools),
     checkData(cluster, objects, isBuilt, tools),
     previewTrial(cluster, isBuilt, tools),
     tryTls(cluster, tools, isBuilt),
   ]);
-  const { refusals, unchecked, unanswered } = merged(machines, ofUpgrade, host, data, trial, tls);
+  const { refusals, unchecked, unanswered } = merged(machines, ofSite, ofUpgrade, host, data, trial, tls);
   return {
     refusals: [...refusals],
     unchecked: [...unchecked, ...unanswered.map((problem) => `${problem}.`)],
@@ -74,6 +81,20 @@ export async function findRefusals(cluster: HookCluster, tools: RuleTools): Prom
     warnings: data.warnings.concat(settled[change.decision] ?? []),
     upgrade,
   };
+}
+
+async function checkSite(cluster: HookCluster, site: Site, isBuilt: boolean, { docker }: RuleTools): Promise<Findings> {
+  const refusal = siteRefusal(cluster, site);
+  if (refusal !== undefined || cluster.standbyOf === undefined) return merged({ refusals: [refusal ?? []].flat() });
+  if (!isBuilt)
+    return merged({ unchecked: ['Whether the archive of standbyOf can be read: the image is not built yet.'] });
+  try {
+    await pendingSource(cluster, site, docker);
+    return merged();
+  } catch (error) {
+    if (!isRefusal(error) || error instanceof UnreachableError) throw error;
+    return merged({ refusals: [error.message] });
+  }
 }
 
 /** Ports, memory and disk. These need no image. */

@@ -7,6 +7,7 @@ import type { Live } from '../../access/open.js';
 import { clusterDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { readPoolerState } from '../../status/sidecars.js';
+import { passiveSite } from '../sites/rules.js';
 import { configurePoolers } from './companions.js';
 
 /** Seconds; an image may be built meanwhile. */
@@ -19,9 +20,14 @@ export async function withPoolersLocked<T>(prefix: string, work: () => Promise<T
   return withLock(join(clusterDirectory(prefix), 'poolers.lock'), work, () => undefined, patience);
 }
 
+/** Their role gets its password by SQL. */
+async function hasPrimary(cluster: HookCluster, { secrets, docker }: Live): Promise<boolean> {
+  return secrets?.formed === true && (await passiveSite(cluster, docker)) === undefined;
+}
+
 /** Does nothing before the cluster has formed. @throws as configurePoolers */
 export async function resumePoolers(cluster: HookCluster, live: Live, report: Report): Promise<void> {
-  if (live.secrets?.formed !== true) return;
+  if (!(await hasPrimary(cluster, live))) return;
   await configurePoolers(cluster, live, report, { further: deployedHosts(await live.docker.objects(cluster.prefix)) });
 }
 
@@ -32,7 +38,7 @@ export async function resumePoolersOn(
   live: Live,
   report: Report,
 ): Promise<void> {
-  if (live.secrets?.formed !== true) return;
+  if (!(await hasPrimary(cluster, live))) return;
   const objects = await live.docker.objects(cluster.prefix);
   const others = (objects.poolers ?? []).filter((one) => one.machine !== machine && one.status === 'running');
   const states = await Promise.all(

@@ -2,7 +2,13 @@
 import type { Report } from '../../lib/report.js';
 import type { ChosenSecrets } from '../../access/choose-secrets.js';
 import type { Docker } from '../../access/docker.js';
-import { passwordFields, passwordHistory, type HeldSecrets, type PasswordHistory } from '../../access/held-secrets.js';
+import {
+  passwordFields,
+  passwordHistory,
+  type HeldSecrets,
+  type PasswordHistory,
+  type StoredRole,
+} from '../../access/held-secrets.js';
 import { cacheSecrets, recoverFromServers } from '../../access/recover-secrets.js';
 import { readServerRecords, writeServerRecord } from '../../access/server-records.js';
 
@@ -41,12 +47,14 @@ export async function recordPasswords(
  * Gives the passwords in force to the running servers that are new, were away, or have them in a damaged file. Changes
  * nothing where all agree.
  *
+ * @param withoutPrimary roles whose chosen password is known to be in force, although no primary can confirm it
  * @returns undefined if no running server has secrets
  * @throws UserError when the servers do not answer, or a majority cannot be written
  */
 export async function spreadPasswords(
   prefix: string,
   { docker, report }: { readonly docker: Docker; readonly report: Pick<Report, 'note'> },
+  withoutPrimary: readonly StoredRole[] = [],
 ): Promise<ChosenSecrets | undefined> {
   const chosen = await recoverFromServers(docker, prefix);
   if (chosen === undefined) return undefined;
@@ -58,7 +66,7 @@ export async function spreadPasswords(
   // first, because a file that is replaced may have the only copy of a former password
   if (hasChanged && servers.some(lacksHistory)) await recordPasswords(prefix, docker, history);
   const update = async ({ container, files }: HeldSecrets) => {
-    const outdated = confirmed
+    const outdated = [...new Set([...confirmed, ...withoutPrimary])]
       .map((role) => passwordFields[role])
       .filter((field) => files[field]?.isIntact !== true || files[field].lines[0] !== secrets[field]);
     // an empty server gets all secrets at once

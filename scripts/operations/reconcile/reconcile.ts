@@ -4,9 +4,12 @@ import { readHookCall, readHookCatalog } from '../../../cluster/hook-input.js';
 import type { HookName } from '../../../cluster/hooks.js';
 import { openDocker } from '../../access/docker.js';
 import { withDeployedLive, withLive } from '../../access/open.js';
+import { isPassive, readSiteIfKnown } from '../../access/site.js';
 import type { ClusterView } from '../../access/view.js';
+import { UserError } from '../../lib/errors.js';
 import { openReport, type Report } from '../../lib/report.js';
-import { awaitServers, awaitVerdict } from './health.js';
+import { siteRefusal } from '../sites/rules.js';
+import { awaitServers, awaitVerdict, expectFollowing } from './health.js';
 import type { Run, Step } from './step.js';
 import { steps } from './steps.js';
 
@@ -32,6 +35,7 @@ export async function reconcileAll(declaration: Declaration, options: ReconcileO
   const run = openRun(lastingPart(declaration), options);
   await runSteps(run, () => true);
   if (run.healthy !== undefined) return run.healthy;
+  if (isPassive(run.site ?? {})) return expectFollowing(run);
   await awaitServers(run);
   return awaitVerdict(run);
 }
@@ -53,5 +57,10 @@ function openRun({ cluster, catalog }: Declaration, { dockerProvider, storedBy, 
 }
 
 async function runSteps(run: Run, isDue: (step: Step) => boolean): Promise<void> {
-  for (const step of steps.filter(isDue)) await step.run(run);
+  const site = await readSiteIfKnown(run.cluster.prefix, run.docker);
+  const refusal = siteRefusal(run.cluster, site);
+  if (refusal !== undefined) throw new UserError(refusal);
+  run.site = site;
+  const due = steps.filter((step) => isDue(step) && (step.withoutPrimary === true || !isPassive(site)));
+  for (const step of due) await step.run(run);
 }

@@ -3,6 +3,7 @@ import type { Declaration } from '../../../cluster/declaration.js';
 import type { HookName } from '../../../cluster/hooks.js';
 import type { Docker } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
+import type { Site } from '../../access/site.js';
 import type { ClusterView } from '../../access/view.js';
 import type { Report } from '../../lib/report.js';
 
@@ -17,6 +18,8 @@ export interface Run extends Declaration {
   readonly storedBy: string | undefined;
   /** See StartOptions. */
   readonly isRestored?: boolean | undefined;
+  /** As it was when the pass began. */
+  site?: Site;
   readonly docker: Docker;
   readonly report: Report;
   /** Opens new sessions, since an earlier step may have changed what a login needs. */
@@ -31,6 +34,8 @@ export interface Step {
   readonly hooks: readonly HookName[];
   /** It also runs while containers are missing or differ, since the deploy that ends this may need it. @default false */
   readonly beforeDeploy?: true;
+  /** It writes no SQL, so it also runs for a standby cluster and a demoted one. @default false */
+  readonly withoutPrimary?: true;
   /** Reads the cluster, and changes what differs. It can be interrupted and repeated. */
   readonly run: (run: Run) => Promise<unknown>;
 }

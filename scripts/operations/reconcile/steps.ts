@@ -20,6 +20,7 @@ import { updateExtensions } from '../extensions/update-extensions.js';
 import { preferPrimary } from '../leader/prefer.js';
 import { spreadPasswords } from '../passwords/spread-passwords.js';
 import { enforceSettings } from '../settings/enforce-settings.js';
+import { reconcileSite } from '../sites/reconcile-site.js';
 import { applyTls } from '../tls/apply.js';
 import { upgradePostgres } from '../upgrade/upgrade.js';
 import { recordVersion } from '../version.js';
@@ -34,21 +35,22 @@ export const steps: readonly Step[] = [
   { name: 'secrets', hooks: [], beforeDeploy: true, run: resendSecrets },
   { name: 'settings', hooks: [], run: resendSettings },
   // Join has it too, because a deploy may fail before Version
-  { name: 'version', hooks: ['join', 'version'], run: version },
+  { name: 'version', hooks: ['join', 'version'], withoutPrimary: true, run: version },
   // before a hook applies any of it, so that no repair takes back what a failed deploy has done
-  { name: 'declaration', hooks: ['join', 'catalog', 'version'], run: declaration },
+  { name: 'declaration', hooks: ['join', 'catalog', 'version'], withoutPrimary: true, run: declaration },
+  { name: 'site', hooks: ['join', 'version'], withoutPrimary: true, run: reconcileSite },
   // both spread all records, which a new volume lacks
-  { name: 'records', hooks: ['version'], run: records },
+  { name: 'records', hooks: ['version'], withoutPrimary: true, run: records },
   { name: 'backups', hooks: ['join'], beforeDeploy: true, run: backups },
   { name: 'replication', hooks: [], beforeDeploy: true, run: repairReplication },
   { name: 'tls', hooks: ['join'], run: tls },
   // in a deploy, Check and the bootstrap have waited
   { name: 'servers', hooks: [], run: awaitServers },
   // before a role is made. Version has it too, because no other hook runs when the last rule is deleted
-  { name: 'access', hooks: ['join', 'catalog', 'version'], run: enforceAccess },
+  { name: 'access', hooks: ['join', 'catalog', 'version'], withoutPrimary: true, run: enforceAccess },
   // before the verdict, which it is a part of
   { name: 'upgrade', hooks: ['join'], run: upgradePostgres },
-  { name: 'protection', hooks: ['protect'], run: protection },
+  { name: 'protection', hooks: ['protect'], withoutPrimary: true, run: protection },
   { name: 'companions', hooks: ['pooler', 'exporter'], run: configureCompanions },
   { name: 'passwords', hooks: ['join'], run: passwords },
   { name: 'restarts', hooks: ['join'], run: restarts },
@@ -57,7 +59,7 @@ export const steps: readonly Step[] = [
   { name: 'catalog', hooks: ['catalog'], run: catalog },
   // Join has it too, because restored data may have other certificates than the rules that came with it
   { name: 'certificates', hooks: ['join', 'catalog'], run: enforceCertificates },
-  { name: 'images', hooks: ['version'], run: images },
+  { name: 'images', hooks: ['version'], withoutPrimary: true, run: images },
   { name: 'first backup', hooks: ['version'], run: firstBackup },
   { name: 'preference', hooks: ['version'], run: preferPrimary },
 ];

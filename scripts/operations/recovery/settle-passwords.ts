@@ -52,9 +52,10 @@ export async function settleCertificates(live: Live, report: Report): Promise<vo
   });
 }
 
-async function updateCredentials(live: Live, report: Report): Promise<void> {
+/** Gives each credentials volume the password that its role has in the data. */
+export async function updateCredentials(live: Live, report: Report, awaitServer = awaitPrimary): Promise<void> {
   const { prefix, docker } = live;
-  const query = await awaitPrimary(live);
+  const query = await awaitServer(live);
   const chosen = await spreadPasswords(prefix, { docker, report });
   if (chosen === undefined) throw new Error('no server gives its secrets');
   const stored = Object.values(chosen.history).flat();

@@ -63,7 +63,35 @@ export async function prepareTls(
     if (identity?.authority === present.authority) writeTls(prefix, withIdentity(present, identity));
     return;
   }
-  const identity = await wantedIdentity(cluster, { present, archive: restored }, docker);
+  await sendIdentity(cluster, await wantedIdentity(cluster, { present, archive: restored }, docker), {
+    docker,
+    report,
+  });
+}
+
+/**
+ * For servers that do not reach each other, as those of a standby cluster: they need no stages.
+ *
+ * @param source the archive whose CA replaces the present one
+ */
+export async function sendTlsAtOnce(
+  cluster: HookCluster,
+  source: Archive | undefined,
+  tools: Pick<TlsTools, 'docker' | 'report'>,
+): Promise<void> {
+  const { prefix, tls } = cluster;
+  const { state } = await copyTls(prefix, tools.docker);
+  // a certificate of the user's is taken from its files, which a command may not have
+  const present = source !== undefined && tls !== undefined && tls.certificate === undefined ? undefined : state;
+  await sendIdentity(cluster, await wantedIdentity(cluster, { present, archive: source }, tools.docker), tools);
+}
+
+async function sendIdentity(
+  cluster: HookCluster,
+  identity: Identity | undefined,
+  { docker, report }: Pick<TlsTools, 'docker' | 'report'>,
+): Promise<void> {
+  const { prefix, tls } = cluster;
   if (identity === undefined) return;
   const state = { ...withIdentity(undefined, identity), ...stages[declaredStage(tls)] };
   writeTls(prefix, state);

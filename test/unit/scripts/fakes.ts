@@ -58,7 +58,7 @@ export function state(changes: Partial<NodeState> = {}): NodeState {
   };
 }
 
-export function stateLines(of: Partial<Record<keyof NodeState, string | number>>): string {
+export function stateLines(of: Partial<Record<Exclude<keyof NodeState, 'follow'>, string | number>>): string {
   return Object.entries(of)
     .map(([key, value]) => `${key}=${value}\n`)
     .join('');

@@ -1,0 +1,87 @@
+/** The record of a cluster's part among sites: it follows another, is demoted, or is being promoted (safety.md R46). */
+import * as z from 'zod';
+import { archiveList } from '../state/archives.js';
+import type { Docker } from './docker.js';
+import { ifMajority, readServerRecords, writeServerRecord, type RecordKind } from './server-records.js';
+
+const following = z.object({
+  /** The prefix of that cluster. */
+  source: z.string(),
+  archive: archiveList.element,
+  /** A server whose data has another one restores it again. */
+  copy: z.string(),
+});
+
+const promotionPlan = z.object({
+  kind: z.enum(['planned', 'forced']),
+  /** The recovery ends at the first of the two. @default - at the end of the archive */
+  limit: z.string().optional(),
+  /** Seconds since 1970, with all digits. */
+  time: z.string().optional(),
+  /** The last commit before the promotion began, in milliseconds since 1970; unless `isExact`, none was later. */
+  lastCommit: z.object({ at: z.number(), isExact: z.boolean() }).optional(),
+  /** Milliseconds since 1970. */
+  acceptedAt: z.number(),
+  raftKey: z.string(),
+  formationToken: z.string(),
+});
+
+/** Where a server's recovery has ended. */
+const recoveryEnd = z.object({ id: z.int(), timeline: z.int(), lsn: z.string(), lastCommit: z.number().optional() });
+
+const promotion = z.object({
+  id: z.string(),
+  source: z.string(),
+  /** `asked` may become `refused` or `accepted`. `done` is `confirmed` once the source knows it. */
+  stage: z.enum(['asked', 'refused', 'accepted', 'done', 'confirmed']),
+  /** From `accepted` on. */
+  plan: promotionPlan.optional(),
+  /** The server whose data the others continue. No server is writable before this is recorded. */
+  donor: recoveryEnd.optional(),
+  /** The command has nothing left to do. */
+  isFinished: z.boolean().optional(),
+});
+
+const demotion = z.object({
+  /** Of the target's promotion. */
+  id: z.string(),
+  target: z.string(),
+  voters: z.array(z.int()),
+  /** Set once the target is known to accept writes: its `acceptedAt`. Its later archives have all of this cluster's commits. */
+  promotedAt: z.number().optional(),
+});
+
+const site = z.object({
+  following: following.optional(),
+  promotion: promotion.optional(),
+  demotion: demotion.optional(),
+});
+
+export type Site = Readonly<z.infer<typeof site>>;
+export type Following = Readonly<z.infer<typeof following>>;
+export type Promotion = Readonly<z.infer<typeof promotion>>;
+export type PromotionPlan = Readonly<z.infer<typeof promotionPlan>>;
+export type RecoveryEnd = Readonly<z.infer<typeof recoveryEnd>>;
+export type Demotion = Readonly<z.infer<typeof demotion>>;
+
+export const siteRecord: RecordKind<Site> = { name: 'site', schema: site };
+
+/** Empty for a cluster that has never had a part. @throws RecordsUnansweredError */
+export async function readSite(prefix: string, docker: Docker): Promise<Site> {
+  return (await readServerRecords(prefix, docker)).get(siteRecord) ?? {};
+}
+
+/** For work that has to go on without a majority. The marks in the volumes keep such servers from accepting writes. */
+export async function readSiteIfKnown(prefix: string, docker: Docker): Promise<Site> {
+  return (await ifMajority(readSite(prefix, docker))) ?? {};
+}
+
+/** Call it under the cluster's lock. @throws RecordsUnansweredError */
+export async function writeSite(prefix: string, docker: Docker, value: Site): Promise<void> {
+  await writeServerRecord(prefix, docker, siteRecord, value);
+}
+
+/** Whether the cluster has no primary on purpose. */
+export function isPassive({ following: follows, demotion: demoted }: Site): boolean {
+  return follows !== undefined || demoted !== undefined;
+}

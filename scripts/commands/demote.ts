@@ -1,0 +1,24 @@
+/** The source's part of npm run promote, which alone starts it (scripts/operations/sites/reach-source.ts). */
+import { Command } from 'commander';
+import { commandName } from '../../base/commands.mjs';
+import { UserError } from '../lib/errors.js';
+import { changeCluster } from '../operations/change-cluster.js';
+import { Source } from '../operations/sites/demotion.js';
+import { answerRequests } from '../operations/sites/reach-source.js';
+
+export const command = new Command('demote');
+
+export async function run(): Promise<number> {
+  if (!process.connected)
+    throw new UserError(`a cluster is demoted by ${commandName('promote')} of its standby cluster`);
+  try {
+    const work = `${commandName('promote')} of its standby cluster`;
+    await changeCluster(work, async (live, { report }) => answerRequests(new Source(live, report)), {
+      stoppable: false,
+    });
+    return 0;
+  } finally {
+    // an open channel would keep this process alive
+    process.channel?.unref();
+  }
+}

@@ -1,0 +1,64 @@
+/** npm run promote: makes a standby cluster the one that accepts writes. */
+import { commandName } from '../../base/commands.mjs';
+import { placeFromApp } from '../app/find-cluster.js';
+import { openCommand } from '../lib/command-line.js';
+import { UserError } from '../lib/errors.js';
+import { parseRecoveryTarget, recoveryTargetText } from '../operations/backups/recovery-target.js';
+import { changeCluster } from '../operations/change-cluster.js';
+import { promote, undoPromotion } from '../operations/sites/promote.js';
+import { paintFor } from '../status/format.js';
+import { statusPage } from '../status/status-page.js';
+
+interface Options {
+  readonly force?: boolean;
+  readonly to?: string;
+  readonly allowPartial?: boolean;
+  readonly undo?: boolean;
+  readonly sourceDirectory?: string;
+}
+
+export const command = openCommand('promote')
+  .description('Demote the source of this standby cluster, and have this one accept writes. No commit is lost.')
+  .option('--source-directory <path>', "the source's app or checkout, if this project does not declare it")
+  .option('--undo', 'take an interrupted promotion back, unless this cluster has accepted it')
+  .option('--force', 'without the source, which may go on accepting writes; what it has not archived is lost')
+  .option('--to <time>', 'with --force: leave out the commits after that time, as a delayed copy can')
+  .option('--allow-partial', 'with --force: also if the archive cannot be read to its end')
+  .addHelpText(
+    'after',
+    `\nWrites pause for some seconds, and clients must then connect to this cluster. If interrupted, run it again.\n` +
+      `\nExample: ${commandName('promote', '--force', '--to', "'2026-12-01 09:29:00 UTC'")}`,
+  );
+
+export async function run(): Promise<number> {
+  const { force = false, to, allowPartial = false, undo = false, sourceDirectory } = command.opts<Options>();
+  if (undo && (force || to !== undefined || allowPartial))
+    command.error('error: --undo takes only --source-directory; leave the other options out');
+  if (!force && (to !== undefined || allowPartial))
+    command.error(
+      `error: ${to === undefined ? '--allow-partial' : '--to'} gives up commits of the source; add --force`,
+    );
+  const time = to === undefined ? undefined : secondsOf(to);
+  const place = { directory: sourceDirectory, hidden: Object.keys(placeFromApp()) };
+  const page = await changeCluster(
+    commandName('promote'),
+    async (live, { report }) =>
+      undo
+        ? undoPromotion(live, place)
+        : `\n${statusPage(await promote(live, { force, time, allowPartial, place }, report), paintFor(process.stdout))}\n`,
+    { stoppable: false },
+  );
+  console.log(page);
+  return 0;
+}
+
+/** Since 1970, with all digits. @throws UserError unless it is a time in the past */
+function secondsOf(text: string): string {
+  const moment = parseRecoveryTarget(text);
+  if (moment.kind !== 'time')
+    throw new UserError(`--to "${text}" is no time; write one such as 2026-12-01 09:29:00 UTC`);
+  if (moment.at > Date.now())
+    throw new UserError(`--to "${text}" is ${recoveryTargetText(moment)}; give a time in the past`);
+  console.log(`promotes to ${recoveryTargetText(moment)}`);
+  return `${Math.floor(moment.at / 1000)}.${String(moment.at % 1000).padStart(3, '0')}${moment.microseconds ?? ''}`;
+}

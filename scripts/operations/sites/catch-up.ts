@@ -1,0 +1,67 @@
+/** Has the servers of a standby cluster replay what the archive holds, before a promotion. */
+import { commandName } from '../../../base/commands.mjs';
+import type { Docker } from '../../access/docker.js';
+import { readFollowFacts, type FollowFacts } from '../../access/follow-facts.js';
+import { systemClock } from '../../lib/clock.js';
+import { UserError } from '../../lib/errors.js';
+import { positionOf } from '../../lib/lsn.js';
+import { found, notYet, waitUntil } from '../../lib/wait.js';
+import type { WalPosition } from './demotion.js';
+import { runStep } from './node-steps.js';
+
+/** Milliseconds without progress. */
+const deadline = 120_000;
+/** Milliseconds for which fetched WAL is replayed before the archive is read again. */
+const pollInterval = 2_000;
+
+/** @param survey it also looks for a newer archive @throws UserError unless it follows one */
+export async function askFollower(
+  container: string,
+  how: 'status' | 'poll' | 'survey',
+  docker: Docker,
+): Promise<FollowFacts> {
+  const step = ['follow', how === 'status' ? how : 'poll'];
+  const facts = readFollowFacts(await runStep(container, step, docker, how));
+  if (facts === undefined) throw new UserError(`${container} follows no archive; run ${commandName('start')}`);
+  if (facts.fault !== undefined) throw new UserError(`${container} cannot be promoted: ${facts.fault}`);
+  return facts;
+}
+
+interface Goal {
+  /** @default - what the archive has when this begins */
+  readonly end?: WalPosition;
+  /** A problem with the archive ends the wait. @default - it is an error */
+  readonly allowPartial?: boolean;
+  readonly progress?: (line: string) => void;
+}
+
+/** @returns its position @throws UserError when it cannot get there */
+export async function catchUp(container: string, goal: Goal, docker: Docker): Promise<WalPosition> {
+  const { end, allowPartial = false, progress } = goal;
+  let polled = -Infinity;
+  let before: string | undefined;
+  const probe = async () => {
+    const isDue = systemClock.now() - polled >= pollInterval;
+    // each poll would move the goal, unless that is given
+    const polls = polled === -Infinity || (isDue && end !== undefined);
+    const facts = await askFollower(container, polls ? 'poll' : 'status', docker);
+    if (polls || isDue) polled = systemClock.now();
+    const { replayed: lsn, timeline = 0, problem, behind, lag } = facts;
+    if (lsn === undefined) return notYet(`${container} does not serve reads`);
+    const isStuck = problem !== undefined && isDue && lsn === before;
+    if (isDue) before = lsn;
+    const isThere =
+      end === undefined
+        ? behind === undefined && lag !== undefined && problem === undefined
+        : timeline === end.timeline && positionOf(lsn) >= positionOf(end.lsn);
+    if (isThere || (isStuck && allowPartial)) return found({ timeline, lsn });
+    const seen = `${container} has replayed up to ${lsn}${problem === undefined ? '' : `: ${problem}`}`;
+    return notYet(seen, { moving: lsn, hindrances: isStuck ? [{ key: lsn, cause: seen, patience: 20_000 }] : [] });
+  };
+  const wait = { deadline, every: 20, longestPause: 200, fix: `see ${commandName('status')}`, clock: systemClock };
+  return waitUntil(`${container} to replay the archive`, probe, { ...wait, ...(progress && { progress }) });
+}
+
+export function comparePositions(one: WalPosition, other: WalPosition): number {
+  return one.timeline - other.timeline || positionOf(one.lsn) - positionOf(other.lsn);
+}

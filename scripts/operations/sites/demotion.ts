@@ -1,0 +1,224 @@
+/** The source's side of a planned promotion (safety.md R46). Each step can be interrupted and repeated. */
+import { commandName } from '../../../base/commands.mjs';
+import { majority } from '../../../cluster/quorum.js';
+import { containerName } from '../../../cluster/topology.js';
+import { answeringObjects } from '../../access/docker.js';
+import { askState } from '../../access/node-state.js';
+import type { Live } from '../../access/open.js';
+import { openWatch, readExistingCluster } from '../../access/read.js';
+import { readSite, writeSite, type Demotion } from '../../access/site.js';
+import { primaryOf, type ClusterView } from '../../access/view.js';
+import { awaitPrimary } from '../../catalog/session.js';
+import { messageOf, UserError } from '../../lib/errors.js';
+import { positionOf } from '../../lib/lsn.js';
+import type { Report } from '../../lib/report.js';
+import { found, notYet, waitUntil } from '../../lib/wait.js';
+import type { Archive } from '../../state/archives.js';
+import { problemsOfMembers, votersOf } from '../../status/health.js';
+import { askArchives } from '../backups/archive-record.js';
+import { archiveNow } from '../backups/make-backup.js';
+import { demotionFile, putBeside } from '../backups/store-files.js';
+import { storePasswords } from '../backups/stored-passwords.js';
+import { settle } from '../deploy/settle.js';
+import { readPosition } from '../recovery/survey.js';
+import { causesOf, onEach, runStep } from './node-steps.js';
+
+export interface WalPosition {
+  readonly timeline: number;
+  readonly lsn: string;
+}
+
+/** The promotion that a request is about. */
+export interface Asker {
+  readonly id: string;
+  readonly target: string;
+  /** The one that the target follows. */
+  readonly archive: string;
+}
+
+interface Server {
+  readonly id: number;
+  readonly container: string;
+}
+
+/** Milliseconds. */
+const deadlines = { checkpoint: 600_000, start: 120_000 };
+
+export class Source {
+  /** As check() has found it. */
+  #before: { readonly view: ClusterView; readonly archive: Archive } | undefined;
+
+  constructor(
+    private readonly live: Live,
+    private readonly report: Report,
+  ) {}
+
+  /** @returns whether its demotion has begun @throws UserError if it cannot be demoted; nothing was changed */
+  async check(asker: Asker): Promise<boolean> {
+    const { live } = this;
+    const view = await readExistingCluster(live);
+    const isBegun = (await this.#ownDemotion(asker)) !== undefined;
+    const problems = isBegun ? [] : problemsOfMembers(view);
+    if (problems.length > 0) throw new UserError(`cluster ${live.prefix} is not healthy: ${problems.join('; ')}`);
+    const archive = await this.#archive();
+    if (archive.name !== asker.archive)
+      throw new UserError(
+        `cluster ${live.prefix} writes to archive ${archive.name}, and ${asker.target} follows ${asker.archive}; run ${commandName('follow')} first`,
+      );
+    this.#before = { view, archive };
+    if (primaryOf(view) !== undefined) await this.#expectDemotable(view);
+    return isBegun;
+  }
+
+  async #expectDemotable({ nodes }: ClusterView): Promise<void> {
+    const { live } = this;
+    const running = nodes.filter(({ docker }) => docker.status === 'running');
+    await Promise.all(running.map(async ({ container }) => runStep(container, ['demotion', 'check'], live.docker)));
+    const query = await awaitPrimary(live);
+    const slots = await query<{ name: string }>(
+      "select slot_name as name from pg_replication_slots where slot_type = 'logical' and not temporary order by 1",
+    );
+    if (slots.length > 0)
+      throw new UserError(
+        `cluster ${live.prefix} has logical slots (${slots.map(({ name }) => name).join(', ')}), which no archive carries; let their consumers ` +
+          'read to the end, drop the slots, and make them again after the promotion',
+      );
+    await storePasswords(live.prefix, live.docker, this.report);
+  }
+
+  /** What is written and archived now need not be in the pause. */
+  async flush(): Promise<void> {
+    const query = await awaitPrimary(this.live);
+    await query('checkpoint', { deadline: deadlines.checkpoint });
+    if ((await archiveNow(this.live, this.report)) === undefined)
+      throw new UserError(`no server of cluster ${this.live.prefix} accepts writes; run this again when one does`);
+  }
+
+  /** Call check() first. @param from what every server of the target has @returns the end of its WAL, which is archived */
+  async demote({ asker, from }: { readonly asker: Asker; readonly from: WalPosition }): Promise<WalPosition> {
+    const { prefix, docker } = this.live;
+    if (this.#before === undefined) throw new Error('the demotion was not checked');
+    const { view, archive } = this.#before;
+    const { id, target } = asker;
+    const demotion = (await this.#ownDemotion(asker)) ?? { id, target, voters: votersOf(view) };
+    await writeSite(prefix, docker, { demotion });
+    // the standbys first, so that none is promoted
+    const isPrimary = (server: Server) => server.id === primaryOf(view)?.id;
+    const stop = async ({ container }: Server) => runStep(container, ['demotion', 'stop', target], docker);
+    const standbys = await onEach(
+      view.nodes.filter((node) => !isPrimary(node)),
+      stop,
+    );
+    const primary = await onEach(view.nodes.filter(isPrimary), stop);
+    const newest = newestOf([...primary.done, ...standbys.done], demotion);
+    if (newest === undefined)
+      throw new UserError(
+        `no majority of cluster ${prefix} has stopped with all its data (${causesOf([...primary.failed, ...standbys.failed]) || 'servers have lost theirs'})`,
+      );
+    const { container, lsn } = newest;
+    const [timeline] = await Promise.all([
+      runStep(container, ['demotion', 'archive', String(from.timeline), from.lsn, lsn], docker),
+      putBeside(archive, demotionFile(archive, target), { container, docker }),
+    ]);
+    return { timeline: Number(timeline), lsn };
+  }
+
+  /** The target accepts writes. A server that was silent at the demotion gets its mark now, if it answers. */
+  async confirm({ id, promotedAt }: { readonly id: string; readonly promotedAt: number }): Promise<void> {
+    const { prefix, docker } = this.live;
+    const { demotion } = await readSite(prefix, docker);
+    if (demotion?.id !== id) return;
+    await writeSite(prefix, docker, { demotion: { ...demotion, promotedAt } });
+    const { containers } = await answeringObjects(prefix, docker);
+    await onEach(containers, async ({ container }) =>
+      runStep(container, ['demotion', 'stop', demotion.target], docker),
+    );
+  }
+
+  /** Only after the target has durably refused. @returns false if it was not demoted any more */
+  async lift(asker: Asker): Promise<boolean> {
+    const { live, report } = this;
+    const { prefix, docker, clock } = live;
+    const demotion = await this.#ownDemotion(asker);
+    if (demotion !== undefined) await this.#unmark(demotion);
+    const view = await report.step(`cluster ${prefix} accepts writes`, async (progress) =>
+      settle(openWatch(live, clock), clock, progress),
+    );
+    // last, because a store that fails must not keep the cluster from being deployed
+    const archive = await this.#archive();
+    const container = primaryOf(view)?.container ?? '';
+    await putBeside(archive, demotionFile(archive, undefined), { container, docker }).catch((error: unknown) => {
+      throw new UserError(
+        `cluster ${prefix} accepts writes, but its archive is still marked as demoted, which refuses a restore: ${messageOf(error)}; run this again`,
+      );
+    });
+    return demotion !== undefined;
+  }
+
+  async #unmark(demotion: Demotion): Promise<void> {
+    const { prefix, docker, clock } = this.live;
+    const { containers } = await docker.objects(prefix);
+    const ids = new Set([...demotion.voters, ...containers.map(({ node }) => node)]);
+    const servers = [...ids].map((id) => ({ id, container: containerName(prefix, id) }));
+    const positions = await onEach(servers, async ({ container }) => runStep(container, ['position'], docker));
+    if (positions.failed.length > 0)
+      throw new UserError(`every server of cluster ${prefix} has to answer: ${causesOf(positions.failed)}`);
+    const lift = async ({ container }: Server) => runStep(container, ['demotion', 'lift'], docker);
+    // Its WAL is archived. If the others elected without it, the standby cluster would have to be restored again.
+    const newest = newestOf(positions.done, demotion);
+    if (newest !== undefined) {
+      await lift(newest);
+      const runs = async () => {
+        const answer = await askState(docker, newest.container, deadlines.start);
+        return answer.asked && answer.state.phase === 'running' ? found(true) : notYet('it does not run yet');
+      };
+      await waitUntil(`${newest.container} to start`, runs, {
+        deadline: deadlines.start,
+        fix: 'run this again',
+        clock,
+      });
+    }
+    await Promise.all(servers.map(lift));
+    await writeSite(prefix, docker, {});
+  }
+
+  /** @throws UserError if the cluster follows another, or is demoted for another promotion */
+  async #ownDemotion({ id }: Asker): Promise<Demotion | undefined> {
+    const { prefix, docker } = this.live;
+    const { following, demotion } = await readSite(prefix, docker);
+    if (following !== undefined)
+      throw new UserError(`cluster ${prefix} is a standby itself, of cluster ${following.source}`);
+    if (demotion === undefined || demotion.id === id) return demotion;
+    throw new UserError(
+      `cluster ${prefix} is demoted by another promotion, of cluster ${demotion.target}, which alone can finish or undo it. ` +
+        `If that cluster was lost before it accepted a write, ${commandName('promote', '--force')} loses nothing`,
+    );
+  }
+
+  async #archive(): Promise<Archive> {
+    const { prefix, docker } = this.live;
+    const { containers } = await answeringObjects(prefix, docker);
+    const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
+    const [archive, ...others] = (await askArchives({ prefix, docker, containers: running })).used;
+    if (archive !== undefined && others.every(({ name }) => name === archive.name)) return archive;
+    throw new UserError(`the servers of cluster ${prefix} do not write to one archive; deploy it with backup`);
+  }
+}
+
+/**
+ * The server with every acknowledged commit: any majority of the voters has one (R1, R6). Pure.
+ *
+ * @param servers with the output of `pgraft-node position`
+ * @returns undefined unless a majority has whole data
+ */
+export function newestOf(
+  servers: readonly (Server & { readonly value: string })[],
+  { voters }: Pick<Demotion, 'voters'>,
+): (Server & { readonly lsn: string }) | undefined {
+  const whole = servers.flatMap(({ id, container, value }) => {
+    const position = readPosition(value);
+    return position?.data === 'whole' && position.lsn !== '' ? [{ id, container, ...position }] : [];
+  });
+  if (whole.filter(({ id }) => voters.includes(id)).length < majority(voters.length)) return undefined;
+  return whole.toSorted((one, other) => other.term - one.term || positionOf(other.lsn) - positionOf(one.lsn))[0];
+}

@@ -1,0 +1,136 @@
+/** The target's side of a promotion, once it is accepted: from a standby cluster to a Raft group (safety.md R46). */
+import { commandName } from '../../../base/commands.mjs';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { majority } from '../../../cluster/quorum.js';
+import { peerEndpoint } from '../../../cluster/topology.js';
+import { answeringObjects, type Docker } from '../../access/docker.js';
+import { UnreachableError } from '../../access/docker-errors.js';
+import { askState } from '../../access/node-state.js';
+import type { Live } from '../../access/open.js';
+import { refreshSecrets } from '../../access/recover-secrets.js';
+import type { PromotionPlan, RecoveryEnd } from '../../access/site.js';
+import { UserError } from '../../lib/errors.js';
+import { positionOf } from '../../lib/lsn.js';
+import type { Report } from '../../lib/report.js';
+import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { generateRaftKey, randomPassword } from '../../state/secrets.js';
+import { initialClusterOf } from '../node-commands.js';
+import { comparePositions } from './catch-up.js';
+import { causesOf, onEach, runStep } from './node-steps.js';
+
+type Server = HookCluster['nodes'][number];
+
+export interface Formation {
+  readonly cluster: HookCluster;
+  readonly plan: PromotionPlan;
+  /** Of an interrupted run. */
+  readonly donor: RecoveryEnd | undefined;
+  readonly recordDonor: (donor: RecoveryEnd, plan: PromotionPlan) => Promise<void>;
+  readonly allowPartial: boolean;
+}
+
+/** Milliseconds. */
+const deadlines = { state: 30_000, query: 2_000, writable: 120_000, cloned: 86_400_000 };
+
+/** Returns when a server accepts writes. @throws UserError; it can be repeated */
+export async function formGroup(formation: Formation, live: Live, report: Report): Promise<RecoveryEnd> {
+  const { cluster } = formation;
+  const { docker } = live;
+  const { waiting, isDonorLost } = await findProgress(formation, docker);
+  const { limit = '-', time = '-' } = formation.plan;
+  const step = ['promotion', 'end', limit, time, formation.allowPartial ? 'partial' : 'whole'];
+  const { done, failed } = await onEach(waiting, async ({ id, container }) =>
+    readEnd(id, await runStep(container, step, docker)),
+  );
+  const ends = done.map(({ value }) => value);
+  const answering = failed.filter(({ error }) => !(error instanceof UnreachableError));
+  // Each server joins once, so the group of a lost donor has no majority if these are one. Its key keeps it apart.
+  const beginsAgain = isDonorLost && done.length >= majority(cluster.nodes.length);
+  const recorded = beginsAgain ? undefined : formation.donor;
+  const plan = beginsAgain ? { ...formation.plan, ...newGroupSecrets() } : formation.plan;
+  const donor = recorded ?? chooseDonor(ends, plan);
+  const isMajority = recorded !== undefined || done.length + answering.length >= majority(cluster.nodes.length);
+  const giver = cluster.nodes.find(({ id }) => id === donor?.id);
+  if (donor === undefined || giver === undefined || !isMajority)
+    throw new UserError(
+      `the servers have not ended their recovery${plan.limit === undefined ? '' : ` at ${plan.limit}`}: ${causesOf(failed) || 'their WAL ends before that'}`,
+    );
+  const others = [...done, ...answering].filter(({ id }) => id !== donor.id);
+  const isLevel = ({ id }: Server) => ends.some((end) => end.id === id && comparePositions(end, donor) === 0);
+  for (const { container, id } of others.filter((one) => !isLevel(one)))
+    report.note(
+      `warning: ${container} copies all data from ${giver.container}: ${failed.find((one) => one.id === id)?.error.message ?? 'its recovery has ended elsewhere'}`,
+    );
+  const joining = [...others, ...done.filter(({ id }) => id === donor.id)];
+  if (joining.length > 0) {
+    // first, because a server that has made a seed can take no other
+    await formation.recordDonor(donor, plan);
+    const seed = await runStep(giver.container, ['promotion', 'seed', plan.kind], docker);
+    const { host, port } = peerEndpoint(giver);
+    const group = [plan.raftKey, plan.formationToken, initialClusterOf(cluster.nodes)];
+    const wayOf = (server: Server) =>
+      server.id === donor.id ? 'own' : isLevel(server) ? `seed ${seed}` : `clone ${host} ${port}`;
+    const joined = await onEach(joining, async (server) => join(server.container, [...group, wayOf(server)], docker));
+    if (joined.failed.length > 0) report.note(`warning: ${causesOf(joined.failed)}`);
+  }
+  await awaitWrites(live, others.every(isLevel) && recorded === undefined ? deadlines.writable : deadlines.cloned);
+  return donor;
+}
+
+export function newGroupSecrets(): Pick<PromotionPlan, 'raftKey' | 'formationToken'> {
+  return { raftKey: generateRaftKey(), formationToken: randomPassword() };
+}
+
+/** Of an interrupted run. @returns the servers that have not joined yet */
+async function findProgress({ cluster: { nodes }, donor }: Formation, docker: Docker) {
+  if (donor === undefined) return { waiting: nodes, isDonorLost: false };
+  const { done } = await onEach(nodes, async ({ container }) => askState(docker, container, deadlines.state));
+  return {
+    waiting: nodes.filter(({ id }) =>
+      done.some(({ value, ...one }) => one.id === id && value.asked && value.state.follow !== undefined),
+    ),
+    isDonorLost: !done.some(({ id, value }) => id === donor.id && value.asked && value.state.data === 'present'),
+  };
+}
+
+function readEnd(id: number, output: string): RecoveryEnd {
+  const [timeline, lsn = '', commit] = output.split(' ');
+  return { id, timeline: Number(timeline), lsn, ...(commit !== undefined && { lastCommit: Number(commit) * 1000 }) };
+}
+
+/** The first of those that have come furthest; undefined if a planned promotion would lose WAL with it. Pure. */
+export function chooseDonor(
+  ends: readonly RecoveryEnd[],
+  { kind, limit = '0/0' }: Pick<PromotionPlan, 'kind' | 'limit'>,
+): RecoveryEnd | undefined {
+  const [donor] = ends.toSorted((one, other) => comparePositions(other, one) || one.id - other.id);
+  return donor !== undefined && (kind === 'forced' || positionOf(donor.lsn) >= positionOf(limit)) ? donor : undefined;
+}
+
+async function join(container: string, lines: readonly string[], docker: Docker): Promise<void> {
+  await runStep(container, ['promotion', 'join'], docker, lines.join('\n'));
+}
+
+/** It gets no formation token, because the group has formed (R4). */
+export async function joinLater(container: string, { prefix, nodes }: HookCluster, { docker }: Live): Promise<void> {
+  const key = (await refreshSecrets(docker, prefix))?.raft_key;
+  if (key === undefined)
+    throw new UserError(`no server of ${prefix} gives its secrets; start them, then run this again`);
+  await join(container, [key, 'none', initialClusterOf(nodes), 'later'], docker);
+}
+
+/** By SQL only, because a docker command would take CPU time from the start. */
+async function awaitWrites({ prefix, docker, sql, clock }: Live, deadline: number): Promise<void> {
+  const { containers } = await answeringObjects(prefix, docker);
+  const endpoints = containers.flatMap(({ postgres }) => postgres ?? []);
+  const text = 'select writable and synchronous_in_force as writes from pgraft_get_cluster_status()';
+  const probe = async () => {
+    const answers = await Promise.allSettled(
+      endpoints.map(async (endpoint) => sql?.query(endpoint, text, { deadline: deadlines.query })),
+    );
+    const writes = answers.some((answer) => answer.status === 'fulfilled' && answer.value?.[0]?.['writes'] === true);
+    return writes ? found(true) : notYet('the new Raft group has no primary yet');
+  };
+  const fix = `${commandName('status')} tells what is missing`;
+  await waitUntil('a server to accept writes', probe, { deadline, every: 100, fix, clock });
+}

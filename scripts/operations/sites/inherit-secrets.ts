@@ -1,0 +1,74 @@
+/** Gives a standby cluster the passwords and the CA of its source, which the archive keeps (stored-passwords.ts). */
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import type { Docker } from '../../access/docker.js';
+import type { StoredRole } from '../../access/held-secrets.js';
+import type { Live } from '../../access/open.js';
+import { recoverFromServers } from '../../access/recover-secrets.js';
+import { copyTls } from '../../access/server-tls.js';
+import { awaitReader } from '../../catalog/session.js';
+import { InterruptedError, messageOf } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { fitsVerifier } from '../../lib/verifier.js';
+import type { Archive } from '../../state/archives.js';
+import { askStore } from '../backups/restore-source.js';
+import { passwordsAmong } from '../backups/stored-passwords.js';
+import { recordPasswords, spreadPasswords } from '../passwords/spread-passwords.js';
+import { updateCredentials } from '../recovery/settle-passwords.js';
+import { sendTlsAtOnce } from '../tls/apply.js';
+import { authoritiesIn } from '../tls/stored-authority.js';
+
+interface Tools {
+  readonly docker: Docker;
+  readonly report: Report;
+}
+
+export async function readStoredSecrets(cluster: HookCluster, archive: Archive, docker: Docker): Promise<string[]> {
+  return askStore('list-passwords', archive, cluster, docker);
+}
+
+/** A cluster keeps its own CA only if the source has none. */
+export async function inheritAuthority(
+  cluster: HookCluster,
+  archive: Archive,
+  stored: readonly string[],
+  tools: Tools,
+): Promise<void> {
+  const { state } = await copyTls(cluster.prefix, tools.docker);
+  const authorities = authoritiesIn(stored);
+  const isInherited = authorities.length === 1 && authorities[0]?.authority === state?.authority;
+  await sendTlsAtOnce(cluster, authorities.length === 0 || isInherited ? undefined : archive, tools);
+}
+
+/**
+ * Records which passwords fit the data now. All others are kept: a delayed copy may come to need one, and the passwords of
+ * declared roles are derived from them.
+ */
+export async function inheritPasswords(prefix: string, stored: readonly string[], tools: Tools): Promise<void> {
+  const chosen = await recoverFromServers(tools.docker, prefix);
+  if (chosen === undefined) return;
+  const { history, servers } = chosen;
+  const others = passwordsAmong(stored);
+  const fitting = (role: StoredRole) => {
+    const verifiers = [...new Set(servers.flatMap((server) => server.verifiers?.[role] ?? []))];
+    const candidates = [...new Set([...others, ...history.others, ...history[role]])];
+    const fit = candidates.filter((password) => verifiers.some((verifier) => fitsVerifier(password, verifier)));
+    if (fit.length === 0 && verifiers.length > 0)
+      tools.report.note(`warning: the archive does not have the password of role ${role}; that password stays valid`);
+    return fit;
+  };
+  const fit = { app: fitting('app'), postgres: fitting('postgres') };
+  await recordPasswords(prefix, tools.docker, { ...fit, others });
+  await spreadPasswords(
+    prefix,
+    tools,
+    (['app', 'postgres'] as const).filter((role) => fit[role].length > 0),
+  );
+}
+
+/** The source may have rotated a password since the deploy that wrote the credentials. A failure is a warning. */
+export async function renewCredentials(live: Live, report: Report): Promise<void> {
+  await updateCredentials(live, report, awaitReader).catch((error: unknown) => {
+    if (error instanceof InterruptedError) throw error;
+    report.note(`warning: a credentials volume may have a former password: ${messageOf(error)}`);
+  });
+}

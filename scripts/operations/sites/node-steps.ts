@@ -1,0 +1,43 @@
+/** Runs the steps of pgraft-node that concern sites. */
+import { serverMessage } from '../../../base/commands.mjs';
+import type { Docker } from '../../access/docker.js';
+import { isUnanswered, UnreachableError } from '../../access/docker-errors.js';
+import { UserError } from '../../lib/errors.js';
+
+/** Milliseconds. The replay of a long delay takes its time, and each step has its own limits. */
+const deadline = 86_400_000;
+
+/** @returns its output @throws UnreachableError if it is not known whether the step has run; UserError if it has failed */
+export async function runStep(container: string, step: readonly string[], docker: Docker, input = ''): Promise<string> {
+  const outcome = await docker.exec(container, ['pgraft-node', ...step], { input, deadline });
+  if (outcome.ok) return outcome.stdout.trim();
+  if (outcome.problem.includes('unknown command')) throw new UserError(`${container} has an older image; deploy first`);
+  const message = `${container}: ${serverMessage(outcome.problem.replace(/^.*pgraft-node: /, ''))}`;
+  throw isUnanswered(outcome) || outcome.failure !== undefined ? new UnreachableError(message) : new UserError(message);
+}
+
+export interface Results<Server, Value> {
+  readonly done: readonly (Server & { readonly value: Value })[];
+  readonly failed: readonly (Server & { readonly error: UserError })[];
+}
+
+/** For work that a minority of the servers may miss. */
+export async function onEach<Server extends object, Value>(
+  servers: readonly Server[],
+  work: (server: Server) => Promise<Value>,
+): Promise<Results<Server, Value>> {
+  const done: (Server & { value: Value })[] = [];
+  const failed: (Server & { error: UserError })[] = [];
+  const outcomes = await Promise.allSettled(servers.map(work));
+  servers.forEach((server, index) => {
+    const outcome = outcomes[index];
+    if (outcome?.status === 'fulfilled') done.push({ ...server, value: outcome.value });
+    else if (outcome?.reason instanceof UserError) failed.push({ ...server, error: outcome.reason });
+    else throw outcome?.reason;
+  });
+  return { done, failed };
+}
+
+export function causesOf(failed: readonly { readonly error: Error }[]): string {
+  return failed.map(({ error }) => error.message).join('; ');
+}

@@ -1,0 +1,197 @@
+/** What precedes the acceptance of a promotion. Until then the target only follows, so a failure here changes no data. */
+import { randomUUID } from 'node:crypto';
+import { commandName } from '../../../base/commands.mjs';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { majority } from '../../../cluster/quorum.js';
+import type { Docker } from '../../access/docker.js';
+import { UnreachableError } from '../../access/docker-errors.js';
+import { asSuperuser } from '../../access/sql.js';
+import { writeSite, type Following, type Promotion, type PromotionPlan } from '../../access/site.js';
+import { systemClock } from '../../lib/clock.js';
+import { isRefusal, UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { momentText } from '../../status/backup-lines.js';
+import { askFollower, catchUp, comparePositions } from './catch-up.js';
+import type { Asker } from './demotion.js';
+import { sendSource } from './followers.js';
+import { newGroupSecrets } from './form-group.js';
+import { inheritAuthority, inheritPasswords, readStoredSecrets } from './inherit-secrets.js';
+import { causesOf, onEach, runStep } from './node-steps.js';
+import type { AskSource } from './reach-source.js';
+
+export interface Target {
+  readonly cluster: HookCluster;
+  readonly following: Following;
+  /** Of an earlier run: `asked` or `refused`. */
+  readonly promotion: Promotion | undefined;
+  readonly docker: Docker;
+  readonly report: Report;
+}
+
+export interface Forced {
+  /** Seconds since 1970, with all digits. @default - the end of the archive */
+  readonly time?: string | undefined;
+  readonly allowPartial: boolean;
+}
+
+type Server = HookCluster['nodes'][number];
+
+/** Milliseconds. The source writes on while the target catches up, so that is repeated until it is quick. */
+const quickCatchUp = 5_000;
+const mostRounds = 5;
+const checkpointDeadline = 600_000;
+
+export function askerOf({ cluster, following }: Pick<Target, 'cluster' | 'following'>, id: string): Asker {
+  return { id, target: cluster.prefix, archive: following.archive.name };
+}
+
+function accepted(
+  id: string,
+  { source }: Following,
+  plan: Omit<PromotionPlan, 'acceptedAt' | 'raftKey' | 'formationToken'>,
+): Promotion {
+  return {
+    id,
+    source,
+    stage: 'accepted',
+    plan: { ...plan, acceptedAt: Date.now(), ...newGroupSecrets() },
+  };
+}
+
+/** Demotes the source. @returns the promotion to record, once a majority of the target has all of the source's WAL */
+export async function preparePlanned(target: Target, ask: AskSource): Promise<Promotion> {
+  const { cluster, following, promotion, docker, report } = target;
+  if (promotion?.stage === 'refused') await ask('lift', askerOf(target, promotion.id));
+  const id = promotion?.stage === 'asked' ? promotion.id : randomUUID();
+  const asker = askerOf(target, id);
+  const isBegun = await report.step(`cluster ${following.source} can be demoted`, async () => ask('check', asker));
+  // a demoted source must not wait for a server that has failed since
+  const servers = await findServing(
+    target,
+    isBegun ? majority(cluster.nodes.length) : cluster.nodes.length,
+    () => false,
+  );
+  await (isBegun ? inheritOrWarn : inheritSecrets)(target, servers);
+  await endDelay(servers, target);
+  const from = await report.step(`the servers catch up with cluster ${following.source}`, async (progress) => {
+    for (let round = 1; ; round += 1) {
+      if (!isBegun) await ask('flush');
+      const began = systemClock.now();
+      const positions = await Promise.all(
+        servers.map(async ({ container }) => catchUp(container, { progress }, docker)),
+      );
+      await Promise.all(servers.map(async ({ container }) => makeRestartpoint(container, docker)));
+      const [least] = positions.sort(comparePositions);
+      const isQuick = isBegun || round === mostRounds || systemClock.now() - began < quickCatchUp;
+      if (least !== undefined && isQuick) return least;
+    }
+  });
+  await writeSite(cluster.prefix, docker, { following, promotion: { id, source: following.source, stage: 'asked' } });
+  try {
+    const end = await report.step(`cluster ${following.source} is demoted`, async () => ask('demote', { asker, from }));
+    await report.step(`the servers have all of its WAL, up to ${end.lsn}`, async (progress) => {
+      const { done, failed } = await onEach(servers, async ({ container }) =>
+        catchUp(container, { end, progress }, docker),
+      );
+      if (done.length < majority(cluster.nodes.length)) throw new UserError(causesOf(failed));
+    });
+    return accepted(id, following, { kind: 'planned', limit: end.lsn });
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    throw new UserError(
+      `${error.message}\nNeither cluster may accept writes now. ${commandName('promote')} goes on, and ${commandName('promote', '--undo')} returns to cluster ${following.source}`,
+    );
+  }
+}
+
+/** @returns the promotion to record */
+export async function prepareForced(target: Target, { time, allowPartial }: Forced): Promise<Promotion> {
+  const { cluster, following, promotion, docker, report } = target;
+  // the replay to a time finds out whether it needs such a segment
+  const isTolerated = (problem: string) => allowPartial || (time !== undefined && problem.startsWith('WAL segment'));
+  const servers = await findServing(target, majority(cluster.nodes.length), isTolerated);
+  await inheritOrWarn(target, servers);
+  if (time === undefined) {
+    await endDelay(servers, target);
+    await report.step('the servers replay the archive', async (progress) =>
+      Promise.all(servers.map(async ({ container }) => catchUp(container, { allowPartial, progress }, docker))),
+    );
+  }
+  const held = await Promise.all(servers.map(async ({ container }) => hold(container, docker)));
+  const furthest = held.reduce((one, other) => (comparePositions(other, one) > 0 ? other : one));
+  const { container, lsn, lastCommit } = furthest;
+  const id = promotion?.stage === 'asked' ? promotion.id : randomUUID();
+  if (time === undefined) return accepted(id, following, { kind: 'forced', limit: lsn, lastCommit });
+  try {
+    const latest = Math.max(...held.map((one) => one.lastCommit.at));
+    if (latest > Number(time) * 1000)
+      throw new UserError(
+        `the data is past that time: it has the commits up to ${momentText(latest)}; ${commandName('restore')} of cluster ${following.source} reaches earlier ones`,
+      );
+    const drop = await runStep(container, ['promotion', 'find-drop', time], docker);
+    return accepted(id, following, { kind: 'forced', time, lastCommit, ...(drop !== '' && { limit: drop }) });
+  } catch (error) {
+    await onEach(servers, async (server) => runStep(server.container, ['promotion', 'resume'], docker));
+    throw error;
+  }
+}
+
+/** @throws UserError unless `needed` servers serve reads, and none must be restored again */
+async function findServing(
+  { cluster, docker }: Target,
+  needed: number,
+  isTolerated: (problem: string) => boolean,
+): Promise<Server[]> {
+  const { done, failed } = await onEach(cluster.nodes, async ({ container }) =>
+    askFollower(container, 'survey', docker),
+  );
+  const faulty = failed.filter(
+    ({ error }) => !(error instanceof UnreachableError) && error.message.includes('cannot be promoted'),
+  );
+  const serving = done.filter(({ value }) => value.replayed !== undefined);
+  const idle = done.filter((one) => !serving.includes(one)).map(({ container }) => `${container} serves no reads`);
+  const refusal = (cause: string) => new UserError(`cluster ${cluster.prefix} was not promoted: ${cause}`);
+  if (faulty.length > 0) throw refusal(causesOf(faulty));
+  if (serving.length < needed)
+    throw refusal(
+      `it needs ${needed} servers: ${[...idle, causesOf(failed)].filter(Boolean).join('; ')}; see ${commandName('status')}`,
+    );
+  const troubled = serving.find(({ value: { problem } }) => problem !== undefined && !isTolerated(problem));
+  if (troubled === undefined) return serving;
+  throw refusal(
+    `${troubled.container} may lack archived commits: ${troubled.value.problem ?? ''}. To go on without them: ${commandName('promote', '--force', '--allow-partial')}`,
+  );
+}
+
+/** The source may have rotated them since the last `follow`. */
+async function inheritSecrets(target: Target, nodes: readonly Server[]): Promise<void> {
+  const { cluster, following, docker } = target;
+  const stored = await readStoredSecrets(cluster, following.archive, docker);
+  await inheritPasswords(cluster.prefix, stored, target);
+  await inheritAuthority({ ...cluster, nodes }, following.archive, stored, target);
+}
+
+async function inheritOrWarn(target: Target, nodes: readonly Server[]): Promise<void> {
+  await inheritSecrets(target, nodes).catch((error: unknown) => {
+    if (!isRefusal(error)) throw error;
+    target.report.note(
+      `warning: later passwords or a later CA of cluster ${target.following.source} may be missing: ${error.message}`,
+    );
+  });
+}
+
+/** The record and the declaration stay, so `start` brings the delay back. */
+async function endDelay(servers: readonly Server[], { following, docker }: Target): Promise<void> {
+  await Promise.all(servers.map(async ({ container }) => sendSource(container, { following, delay: 0 }, docker)));
+}
+
+/** It only shortens the pause, so a failure does not matter. */
+async function makeRestartpoint(container: string, docker: Docker): Promise<void> {
+  await docker.exec(container, [...asSuperuser, '--command', 'checkpoint'], { deadline: checkpointDeadline });
+}
+
+async function hold(container: string, docker: Docker) {
+  const [lsn = '', at, isExact] = (await runStep(container, ['promotion', 'hold'], docker)).split('|');
+  const { timeline = 0 } = await askFollower(container, 'status', docker);
+  return { container, timeline, lsn, lastCommit: { at: Number(at) * 1000, isExact: isExact === 't' } };
+}

@@ -1,0 +1,108 @@
+/** What a deploy and `start` do for a standby cluster. Neither ever gives up data that is no copy, or promotes. */
+import { randomUUID } from 'node:crypto';
+import { commandName } from '../../../base/commands.mjs';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import type { Docker } from '../../access/docker.js';
+import { askState } from '../../access/node-state.js';
+import { isPassive, readSite, writeSite } from '../../access/site.js';
+import { systemClock } from '../../lib/clock.js';
+import type { Report } from '../../lib/report.js';
+import type { RollingUpdateLock } from '../../lib/rolling-update-lock.js';
+import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { describeHolder } from '../members/departure-tools.js';
+import { seeLogs, waitForState } from '../node-commands.js';
+import type { Run } from '../reconcile/step.js';
+import { pendingSource } from './rules.js';
+
+/** Milliseconds. A server may have much WAL to replay before it serves again. */
+const deadlines = { answer: 60_000, replaced: 3_600_000, lock: 9 * 3_600_000 };
+
+/** For Join, in place of the bootstrap. @returns whether the cluster is passive from now on */
+export async function beginSite(cluster: HookCluster, docker: Docker): Promise<boolean> {
+  const { prefix, standbyOf, nodes } = cluster;
+  if (standbyOf === undefined) return false;
+  await Promise.all(nodes.map(async ({ container }) => awaitAnswer(container, docker)));
+  const site = await readSite(prefix, docker);
+  const archive = await pendingSource(cluster, site, docker);
+  if (archive === undefined) return isPassive(site);
+  await writeSite(prefix, docker, { following: { source: standbyOf.cluster, archive, copy: randomUUID() } });
+  return true;
+}
+
+async function awaitAnswer(container: string, docker: Docker) {
+  const wait = { deadline: deadlines.answer, fix: seeLogs(container, docker), clock: systemClock };
+  return waitForState(container, docker, wait);
+}
+
+/** The reconciler's step. Its modules are loaded only for a cluster that has a part among sites. */
+export async function reconcileSite(run: Run): Promise<void> {
+  const { cluster, catalog, site = {}, docker, report } = run;
+  const { standbyOf } = cluster;
+  const { following, promotion } = site;
+  if (following === undefined && promotion?.donor !== undefined) await admitLatecomers(run);
+  if (following === undefined || standbyOf === undefined) return;
+  const [{ followSource }, { sourceStore }] = await Promise.all([
+    import('./followers.js'),
+    import('./source-archive.js'),
+  ]);
+  const standby = { ...cluster, standbyOf };
+  if (following.source !== standbyOf.cluster)
+    report.note(`warning: it follows cluster ${following.source} until ${commandName('follow', '--again')} has run`);
+  // a deploy may bring other keys of the store, or its new place
+  const isDeclared = run.storedBy === undefined && following.source === standbyOf.cluster;
+  const archive = isDeclared
+    ? { ...following.archive, s3: sourceStore(standby, following.archive) }
+    : following.archive;
+  await writeSite(cluster.prefix, docker, { ...site, following: { ...following, archive } });
+  await followSource(standby, { ...following, archive }, { catalog }, run);
+}
+
+/** A server that has missed the promotion still follows the former source. */
+async function admitLatecomers({ cluster, docker, report, withLive }: Run): Promise<void> {
+  for (const { container } of cluster.nodes) {
+    const answer = await askState(docker, container, deadlines.answer);
+    if (!answer.asked || answer.state.follow === undefined) continue;
+    const { joinLater } = await import('./form-group.js');
+    await report.step(`${container} has missed the promotion, and copies the primary's data`, async () =>
+      withLive(async (live) => joinLater(container, cluster, live)),
+    );
+  }
+}
+
+interface Replaced {
+  readonly node: number;
+  readonly container: string;
+}
+
+/** For Roll: one server after the other, so that reads go on. */
+export async function awaitTurn({ node, container }: Replaced, lock: RollingUpdateLock, report: Report): Promise<void> {
+  const take = async () => {
+    const holder = lock.take({ node, container, what: 'is replaced' }, deadlines.replaced);
+    const isTaken = holder === undefined || holder.node === node;
+    return Promise.resolve(isTaken ? found(true) : notYet(describeHolder(holder, container, Date.now())));
+  };
+  const wait = { deadline: deadlines.lock, every: 300, fix: `${container} keeps running`, clock: systemClock };
+  await report.step(`${container} holds the rolling-update lock`, async (progress) =>
+    waitUntil('the rolling-update lock', take, { ...wait, progress }),
+  );
+}
+
+/** For Check. A new volume gets its source from a later hook. */
+export async function endTurn(
+  { node, container }: Replaced,
+  lock: RollingUpdateLock,
+  tools: { readonly docker: Docker; readonly report: Report },
+): Promise<void> {
+  try {
+    if ((await awaitAnswer(container, tools.docker)).follow !== undefined) {
+      const { awaitFollower } = await import('./followers.js');
+      await tools.report.step(`${container} serves reads`, async (progress) =>
+        awaitFollower(container, { ...tools, progress }),
+      );
+    }
+  } catch (error) {
+    lock.update(node, { what: 'was replaced,', failed: error instanceof Error ? error.message : String(error) });
+    throw error;
+  }
+  lock.release(node);
+}

@@ -1,0 +1,93 @@
+/** The status of a cluster that has no primary on purpose: a standby cluster, or a demoted one. Pure. */
+import prettyMs from 'pretty-ms';
+import { commandName } from '../../base/commands.mjs';
+import type { FollowFacts } from '../access/follow-facts.js';
+import type { NodeState } from '../access/node-state.js';
+import { primaryOf, type ClusterView, type NodeView } from '../access/view.js';
+import { momentText } from './backup-lines.js';
+
+/** Seconds beyond the delay, as in the alert PgraftStandbyClusterLags. */
+const lagLimit = 300;
+
+export interface StandbyView {
+  readonly role: NonNullable<NodeState['site']>;
+  /** These are undefined for a demoted cluster. */
+  readonly source?: string;
+  readonly archive?: string;
+  /** Seconds. */
+  readonly delay?: number;
+  /** The largest of the servers that know theirs, in seconds. */
+  readonly lag?: number;
+}
+
+function stateOf({ entryPoint }: NodeView): NodeState | undefined {
+  return entryPoint?.asked === true ? entryPoint.state : undefined;
+}
+
+export function followFactsOf(node: NodeView): FollowFacts | undefined {
+  return stateOf(node)?.follow;
+}
+
+/** Undefined for a cluster that has a primary, or should have one. */
+export function standbyOf(view: ClusterView): StandbyView | undefined {
+  if (primaryOf(view) !== undefined) return undefined;
+  const roles = view.nodes.map((node) => stateOf(node)?.site);
+  const role = (['promoting', 'following', 'demoted'] as const).find((one) => roles.includes(one));
+  const facts = view.nodes.flatMap((node) => followFactsOf(node) ?? []);
+  const [first] = facts;
+  if (role === undefined || first === undefined) return role && { role };
+  const lags = facts.flatMap(({ lag }) => lag ?? []);
+  const { source, archive, delay } = first;
+  return { role, source, archive, delay, ...(lags.length > 0 && { lag: Math.max(...lags) }) };
+}
+
+/** @param ofProcess why a server does not serve, as for any cluster */
+export function standbyProblems(
+  view: ClusterView,
+  { role }: StandbyView,
+  ofProcess: (node: NodeView) => string | undefined,
+): string[] {
+  if (role === 'promoting') return [`a promotion is not finished; if none is running, run ${commandName('promote')}`];
+  if (role === 'demoted') {
+    const message = view.nodes.map(stateOf).find((state) => state?.site === 'demoted')?.message;
+    return [`it ${message || 'is demoted'}; ${afterDemotion}`];
+  }
+  return view.nodes.flatMap((node) => {
+    const facts = followFactsOf(node);
+    const problem =
+      facts?.replayed === undefined
+        ? (facts?.fault ?? ofProcess(node) ?? 'it does not follow the source')
+        : followProblem(facts);
+    return problem === undefined ? [] : [`${node.container}: ${problem}`];
+  });
+}
+
+export const afterDemotion =
+  `for that cluster, ${commandName('promote')} finishes the promotion and ${commandName('promote', '--undo')} takes it back. ` +
+  `Once it is finished, deploy this one with standbyOf, and run ${commandName('follow')}`;
+
+function followProblem({ problem, lag, delay }: FollowFacts): string | undefined {
+  if (problem !== undefined) return problem;
+  if (lag === undefined) return 'it has not read the archive yet';
+  return lag - delay > lagLimit ? `it lags by ${durationText(lag)}` : undefined;
+}
+
+export function durationText(seconds: number): string {
+  return seconds === 0 ? '0s' : prettyMs(seconds * 1000);
+}
+
+/** What the verdict means. */
+export function standbyMeaning({ role, source = '' }: StandbyView): string {
+  return role === 'following' ? `a standby of cluster ${source}, which accepts no writes` : 'it accepts no writes';
+}
+
+export function sourceLine({ source = '', archive = '', delay = 0 }: StandbyView): string {
+  return `Source: cluster ${source}, archive ${archive}${delay === 0 ? '' : `, delayed by ${durationText(delay)}`}`;
+}
+
+export function followText(node: NodeView): string {
+  const { replayed, lag, commit } = followFactsOf(node) ?? {};
+  if (replayed === undefined) return 'serves no reads';
+  const last = commit === undefined ? '' : `, last commit ${momentText(commit * 1000)}`;
+  return `LSN ${replayed}, lag ${lag === undefined ? 'not known' : durationText(lag)}${last}`;
+}
