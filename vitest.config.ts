@@ -21,6 +21,7 @@ const forClusters = Math.min(cores, 3);
 /** These hold the product to a time, or need both cores: each has the machine to itself. */
 const alone = matching([
   'cluster/lifecycle',
+  'cluster/sites',
   ...inside('hosts', 'company dead-machines lifecycle rig zones'),
   ...inside('faults', 'failover new-voter operations running-cluster slow-replay stalls'),
   ...inside('faults', 'backups consumers damage disk interruption kills large'),

@@ -112,6 +112,8 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   hosts: { long: inside('hosts', 'encryption move operate restore-database returned rig roles upgrade') },
   'preferred-primary': { long: ['extension/server/preferred-primary', 'cluster/preferred-primary'] },
   zones: { long: ['hosts/zones'] },
+  sites: { long: inside('cluster/sites', 'delayed failovers interrupted') },
+  'site-moves': { long: ['cluster/sites/move'] },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },
   'broken-links': { long: ['faults/broken-links'] },

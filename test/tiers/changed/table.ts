@@ -106,6 +106,15 @@ export const table: readonly Row[] = [
     'cluster/tls cluster/clients/tls cluster/disaster/tls hosts/lifecycle hosts/encryption',
   ),
   feature(
+    [
+      'scripts/operations/sites/*',
+      'scripts/commands/follow.ts',
+      'scripts/commands/promote.ts',
+      'scripts/commands/demote.ts',
+    ],
+    'cluster/sites hosts/promotion',
+  ),
+  feature(
     ['scripts/operations/backups/*', 'scripts/commands/backup*.ts', 'scripts/commands/restore.ts'],
     'cluster/backups cluster/disaster cluster/last-wal cluster/lost-archive cluster/move-in/and-back cluster/recipients cluster/restore-database cluster/steps faults/backups hosts/move hosts/restore-database',
   ),
