@@ -16,6 +16,8 @@ require_environment() {
     fail "PGRAFT_CONFIRM_MEMBERSHIP is '$PGRAFT_CONFIRM_MEMBERSHIP'; set it to yes, or remove it"
   [[ "${PGRAFT_LOGICAL_REPLICATION:-on}" == on ]] ||
     fail "PGRAFT_LOGICAL_REPLICATION is '$PGRAFT_LOGICAL_REPLICATION'; set it to on, or remove it"
+  [[ "${PGRAFT_IS_REPORT_REPLICA:-yes}" == yes ]] ||
+    fail "PGRAFT_IS_REPORT_REPLICA is '$PGRAFT_IS_REPORT_REPLICA'; set it to yes, or remove it"
   [[ "${PGRAFT_MAX_CONSUMERS:-1}" =~ ^([1-9][0-9]{0,2}|1000)$ ]] ||
     fail "PGRAFT_MAX_CONSUMERS is '$PGRAFT_MAX_CONSUMERS'; set it to a number from 1 to 1000, or remove it"
   check_copy_rate
@@ -61,6 +63,7 @@ postgresql_conf() {
   setting include "$tls_conf_file"
   limit_settings
   logical_settings
+  report_settings
   printf '\n# written by the role worker: where to stream from, who confirms commits\n'
   setting include_if_exists "$role_conf_file"
 }
@@ -135,6 +138,15 @@ logical_settings() {
   [[ -n "${PGRAFT_LOGICAL_REPLICATION:-}" ]] || return 0
   setting wal_level logical
   setting pgraft.logical_replication on
+}
+
+# report_settings: they follow the cluster settings, whose limits are meant for voters. After a change of primary, the
+# WAL that is left to replay counts as archived.
+report_settings() {
+  [[ -n "${PGRAFT_IS_REPORT_REPLICA:-}" ]] || return 0
+  setting pgraft.report_replica on
+  setting max_standby_streaming_delay -1
+  setting max_standby_archive_delay -1
 }
 
 # reserved_connections: lets pg_rewind connect when clients have used up the other connections. At most a tenth.

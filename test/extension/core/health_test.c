@@ -44,6 +44,22 @@ TEST(each_path_has_its_status_on_a_primary_and_on_a_standby)
 	}
 }
 
+TEST(r44_a_report_replica_gets_no_reads_from_a_load_balancer_or_a_pooler_unless_it_votes)
+{
+	view_server(3);
+	view.report_replica = true;
+	for (int votes = 0; votes <= 1; votes++)
+	{
+		view.members[2].voter = votes;
+		check_status("/replica", votes ? 200 : 503);
+		check_status("/read-only", votes ? 200 : 503);
+		check_status("/async", votes ? 503 : 200);
+		check_status("/readiness", 200);
+		check_status("/events", 200);
+		CHECK(strstr(response_bytes, votes ? "\"role\":\"standby\"" : "\"role\":\"report\"") != NULL);
+	}
+}
+
 TEST(a_primary_whose_lease_is_out_is_none)
 {
 	view_server(1);

@@ -121,6 +121,60 @@ TEST(a_server_is_added_step_by_step)
 	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 2).kind, PGRAFT_STEP_DONE);
 }
 
+TEST(r44_the_steps_of_a_report_replica_end_before_its_vote)
+{
+	PgraftServer *server;
+
+	cluster_of(3);
+	present(4, 1, false)->report_replica = true;
+	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 4).kind, PGRAFT_STEP_ADD);
+	server = configure(4, PGRAFT_LEARNER);
+	name(4, 1);
+	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 4).kind, PGRAFT_STEP_INVITE);
+	present(4, 1, true)->report_replica = true;
+	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 4).kind, PGRAFT_STEP_ASSIGN_STANDBY);
+	server->role = PGRAFT_STANDBY;
+	server->match_index = 99;
+	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 4).kind, PGRAFT_STEP_NONE);
+	server->match_index = 100;
+	reach_barrier(4);
+	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 4).kind, PGRAFT_STEP_DONE);
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
+}
+
+TEST(r44_a_new_leader_gives_no_vote_to_a_standby_that_it_has_not_heard)
+{
+	cluster_of(3);
+	configure(4, PGRAFT_STANDBY);
+	name(4, 1);
+	reach_barrier(4);
+	present(4, 1, true)->fresh = false;
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
+}
+
+TEST(r44_a_report_replica_delays_no_repair_of_a_later_server)
+{
+	cluster_of(2);
+	for (int32_t id = 3; id <= 4; id++)
+	{
+		configure(id, PGRAFT_STANDBY);
+		name(id, 1);
+		present(id, 1, true)->report_replica = id == 3;
+	}
+	CHECK_INT(pgraft_membership_repair(&view).node_id, 4);
+}
+
+TEST(r44_a_report_replica_that_lost_its_state_is_removed_to_be_added_again)
+{
+	cluster_of(3);
+	configure(4, PGRAFT_STANDBY);
+	name(4, 1);
+	present(4, 2, false)->report_replica = true;
+	reach_barrier(0);
+	CHECK_INT(pgraft_membership_repair(&view).node_id, 4);
+	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 4).kind, PGRAFT_STEP_REMOVE);
+}
+
 TEST(r13_a_barrier_of_another_configuration_or_without_the_newcomer_makes_no_voter)
 {
 	cluster_of(2);

@@ -195,7 +195,7 @@ TEST(the_same_is_refused_when_it_comes_in)
 
 	check_refused(&present, 10, 1);				   /* seq */
 	check_refused(&present, COMMON_SIZE + 2, 'x'); /* group_id */
-	check_refused(&present, COMMON_SIZE + 34, 2);  /* formed */
+	check_refused(&present, COMMON_SIZE + 34, 4);  /* flags */
 	check_refused(&request, COMMON_SIZE, 0);	   /* kind */
 	check_refused(&request, COMMON_SIZE, 6);
 	check_refused(&outcome, COMMON_SIZE, 0); /* code */
@@ -247,5 +247,22 @@ TEST(a_message_with_some_bytes_changed_is_refused_or_is_another_message)
 		for (uint64_t n = 1 + next_random(&seed) % 3; n > 0; n--)
 			payload[next_random(&seed) % size] = (uint8_t) next_random(&seed);
 		decode_and_encode_again(size);
+	}
+}
+
+/* The released versions refuse every value above 1 there. */
+TEST(r44_only_a_report_replica_sends_a_presence_that_older_versions_refuse)
+{
+	PgraftPeerMessage message = message_of(PGRAFT_PEER_PRESENT);
+	PgraftPeerMessage decoded;
+
+	for (int flags = 0; flags < 4; flags++)
+	{
+		message.u.presence.formed = flags % 2 == 1;
+		message.u.presence.report_replica = flags >= 2;
+		CHECK(decode(encode(&message), &decoded));
+		CHECK_INT(payload[COMMON_SIZE + 34], flags);
+		CHECK(decoded.u.presence.formed == (flags % 2 == 1));
+		CHECK(decoded.u.presence.report_replica == (flags >= 2));
 	}
 }

@@ -48,6 +48,14 @@ pgraft_health_waits_for_all(const PgraftHealth *health)
 	return pgraft_health_voters(health) == 2;
 }
 
+bool
+pgraft_health_is_report_replica(const PgraftHealth *health)
+{
+	const PgraftHealthMember *self = find_member(health, health->node_id);
+
+	return health->report_replica && (self == NULL || !self->voter);
+}
+
 static bool
 is_primary(const PgraftHealth *health, const Filter *filter)
 {
@@ -83,10 +91,17 @@ is_replica(const PgraftHealth *health, const Filter *filter)
 		   (!filter->streaming || is_streaming(health)) && is_within_lag(health, filter);
 }
 
+/* The rows of a report replica may be as old as its longest query, like those of Patroni's noloadbalance. */
+static bool
+takes_reads(const PgraftHealth *health, const Filter *filter)
+{
+	return is_replica(health, filter) && !pgraft_health_is_report_replica(health);
+}
+
 static bool
 is_read_only(const PgraftHealth *health, const Filter *filter)
 {
-	return is_primary(health, filter) || is_replica(health, filter);
+	return is_primary(health, filter) || takes_reads(health, filter);
 }
 
 static bool
@@ -182,7 +197,7 @@ static const Route routes[] = {
 	{"/read-write", is_primary, pgraft_write_status, json},
 	{"/standby-leader", is_standby_leader, pgraft_write_status, json},
 	{"/standby_leader", is_standby_leader, pgraft_write_status, json},
-	{"/replica", is_replica, pgraft_write_status, json},
+	{"/replica", takes_reads, pgraft_write_status, json},
 	{"/read-only", is_read_only, pgraft_write_status, json},
 	{"/quorum", is_quorum, pgraft_write_status, json},
 	{"/read-only-quorum", is_read_only_quorum, pgraft_write_status, json},

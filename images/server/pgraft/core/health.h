@@ -57,6 +57,7 @@ typedef struct PgraftHealth
 {
 	const char *name; /* of this server */
 	int32_t node_id;
+	bool report_replica; /* by its settings; a recovery may have given it a vote */
 	uint64_t system_identifier;
 	PgraftServerFacts server;
 	PgraftGauges gauges;

@@ -211,6 +211,15 @@ pgraft_write_history(PgraftText *text, const PgraftHealth *health)
 	pgraft_text_add(text, "]\n");
 }
 
+/* Poolers of every version send reads to each "standby". */
+static const char *
+event_role(const PgraftHealth *health)
+{
+	if (health->server.role == PGRAFT_ROLE_STANDBY && pgraft_health_is_report_replica(health))
+		return "report";
+	return pgraft_server_role_name(health->server.role);
+}
+
 /* Poolers follow the primary by this event, and rely on the keys and their order. */
 void
 pgraft_write_role_event(PgraftText *text, const PgraftHealth *health)
@@ -218,7 +227,6 @@ pgraft_write_role_event(PgraftText *text, const PgraftHealth *health)
 	pgraft_text_add(text, "data: {\"name\":");
 	pgraft_text_add_json(text, health->name);
 	pgraft_text_add(text, ",\"node\":%" PRId32 ",\"role\":\"%s\",\"writable\":%s,\"term\":%" PRIu64, health->node_id,
-					pgraft_server_role_name(health->server.role), health->server.writable ? "true" : "false",
-					health->term);
+					event_role(health), health->server.writable ? "true" : "false", health->term);
 	pgraft_text_add(text, ",\"timeline\":%" PRIu32 "}\n\n", newest_timeline(health->state));
 }

@@ -31,4 +31,7 @@ extern int pgraft_health_voters(const PgraftHealth *health);
 /* Does a commit wait for every standby, rather than for a quorum of them? */
 extern bool pgraft_health_waits_for_all(const PgraftHealth *health);
 
+/* Is this server a report replica that no recovery has made a voter? */
+extern bool pgraft_health_is_report_replica(const PgraftHealth *health);
+
 #endif

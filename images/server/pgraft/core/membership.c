@@ -194,6 +194,8 @@ advance_to_voter(const PgraftMembershipView *view, const PgraftServer *server)
 	/* A log that reaches the newest configuration has the server's own addition and all it needs in order to vote. */
 	if (server->match_index < view->configuration_index)
 		return step_of(PGRAFT_STEP_NONE, id);
+	if (seen->report_replica)
+		return step_of(PGRAFT_STEP_DONE, id);
 	return step_of(barrier_reached(view, id) ? PGRAFT_STEP_ASSIGN_VOTER : PGRAFT_STEP_WANT_BARRIER, id);
 }
 
@@ -251,12 +253,14 @@ repair_for(const PgraftMembershipView *view, int32_t id)
 	return change;
 }
 
+/* A report replica is DONE in every iteration, and must not keep the servers after it from their repair. */
 static bool
 can_progress(const PgraftMembershipView *view, const PgraftChange *change)
 {
 	PgraftStepKind kind = pgraft_membership_step(view, change).kind;
 
-	return change->node_id != view->self && kind != PGRAFT_STEP_NONE && kind != PGRAFT_STEP_CONNECT;
+	return change->node_id != view->self && kind != PGRAFT_STEP_NONE && kind != PGRAFT_STEP_CONNECT &&
+		   kind != PGRAFT_STEP_DONE;
 }
 
 /* Servers that lost their state come first, because each costs the cluster a vote. */

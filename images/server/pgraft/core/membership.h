@@ -5,6 +5,7 @@
  * Each step follows from libraft's configuration, the replicated state and the servers' own reports, so a new leader
  * resumes where the last one stopped.  A new server is first a learner (libraft's "spare": in the configuration, but
  * sent no log).  It is then invited to create its Raft state, becomes a Raft standby (sent the log), and then a voter.
+ * A report replica stays a Raft standby (R44).
  */
 #ifndef PGRAFT_MEMBERSHIP_H
 #define PGRAFT_MEMBERSHIP_H
@@ -36,8 +37,9 @@ typedef struct PgraftServer
 /* The leader's observations of a server, which need not be a member. */
 typedef struct PgraftSeen
 {
-	bool fresh; /* it reported recently; otherwise the next four fields are invalid */
+	bool fresh; /* it reported recently; otherwise the next five fields are invalid */
 	bool formed;
+	bool report_replica;
 	bool same_group; /* also true if it does not know its group's id yet */
 	uint64_t system_identifier;
 	char incarnation[PGRAFT_INCARNATION_SIZE];

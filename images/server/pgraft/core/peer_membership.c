@@ -2,7 +2,7 @@
  * peer_membership.c
  *	  The formats of the peer messages for joining, removal and requests to the leader.  See peer_message.h.
  *
- *	 PRESENT	string group_id, u8 formed, u64 configuration_index, u64 system_identifier, string incarnation
+ *	 PRESENT	string group_id, u8 flags, u64 configuration_index, u64 system_identifier, string incarnation
  *	 INVITE		string group_id, u64 index, string incarnation
  *	 REMOVED	string group_id, u64 index
  *	 REQUEST	u8 kind, i32 node_id, then SET_CONFIG: string key, string value; ADD_NODE: string address;
@@ -16,6 +16,11 @@
 #include "core/peer_parts.h"
 
 #include "core/cluster_spec.h"
+
+/* R44: a version that would give a report replica a vote rejects this flag, and adds no server without its PRESENT. */
+#define PRESENT_FORMED		   1
+#define PRESENT_REPORT_REPLICA 2
+#define ALL_PRESENT_FLAGS	   3
 
 static bool
 is_id(const char *text)
@@ -93,7 +98,8 @@ static void
 put_presence(ByteWriter *w, const PgraftPresence *presence)
 {
 	put_string(w, presence->group_id, sizeof(presence->group_id));
-	put_u8(w, presence->formed ? 1 : 0);
+	put_u8(w, (uint8_t) ((presence->formed ? PRESENT_FORMED : 0) |
+						 (presence->report_replica ? PRESENT_REPORT_REPLICA : 0)));
 	put_u64(w, presence->configuration_index);
 	put_u64(w, presence->system_identifier);
 	put_string(w, presence->incarnation, sizeof(presence->incarnation));
@@ -102,13 +108,14 @@ put_presence(ByteWriter *w, const PgraftPresence *presence)
 static void
 get_presence(ByteReader *r, PgraftPresence *presence)
 {
-	uint8_t formed;
+	uint8_t flags;
 
 	get_string(r, presence->group_id, sizeof(presence->group_id));
-	formed = get_u8(r);
-	if (formed > 1)
+	flags = get_u8(r);
+	if (flags > ALL_PRESENT_FLAGS)
 		r->failed = true;
-	presence->formed = formed == 1;
+	presence->formed = (flags & PRESENT_FORMED) != 0;
+	presence->report_replica = (flags & PRESENT_REPORT_REPLICA) != 0;
 	presence->configuration_index = get_u64(r);
 	presence->system_identifier = get_u64(r);
 	get_string(r, presence->incarnation, sizeof(presence->incarnation));

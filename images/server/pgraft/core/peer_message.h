@@ -44,6 +44,7 @@ typedef struct PgraftPresence
 {
 	char group_id[PGRAFT_GROUP_SIZE];		   /* "": not known yet, or no Raft state */
 	bool formed;							   /* has Raft state; otherwise it waits to be added */
+	bool report_replica;					   /* must not become a voter (safety.md R44) */
 	uint64_t configuration_index;			   /* if formed: log index of the newest committed configuration */
 	uint64_t system_identifier;				   /* of its PostgreSQL data; 0: unknown */
 	char incarnation[PGRAFT_INCARNATION_SIZE]; /* current incarnation of its data */

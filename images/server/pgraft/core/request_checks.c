@@ -191,6 +191,9 @@ can_take_over(const PgraftMembershipView *view, const PgraftServer *server, Pgra
 {
 	int32_t id = server->node_id;
 
+	if (server->role != PGRAFT_VOTER && view->seen[id].report_replica)
+		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_STATE, "Name a voter, or none.",
+													  "node %" PRId32 " is a report replica, and cannot lead", id));
 	if (server->role != PGRAFT_VOTER)
 		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_STATE, "It is still being added.",
 													  "node %" PRId32 " has no vote", id));

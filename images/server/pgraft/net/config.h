@@ -62,6 +62,8 @@ typedef struct PgraftConsensusConfig
 	unsigned trailing_entries;
 	/* This member cannot be promoted, so the others campaign first when the leader dies. */
 	bool campaigns_last;
+	/* This member asks for no vote, and forms a group only by a recovery (safety.md R44). */
+	bool report_replica;
 	/* The promotion history of the local data, oldest first, for recovery as a new group. The caller owns it. */
 	int n_recover_entries;
 	const PgraftPromotion *recover_entries;

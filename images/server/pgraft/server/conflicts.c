@@ -144,6 +144,14 @@ pgraft_end_overdue_writers(void)
 		terminate_blocked_writers(false, true);
 }
 
+bool
+pgraft_replay_is_in_conflict(void)
+{
+	const PGPROC *startup = pgraft_startup_process();
+
+	return startup != NULL && is_conflict(startup->wait_event_info);
+}
+
 static bool
 is_reading(const PGPROC *proc)
 {

@@ -22,6 +22,9 @@ extern void pgraft_end_overdue_writers(void);
 /* NULL until the startup process has read the role worker's settings once. */
 extern const PGPROC *pgraft_startup_process(void);
 
+/* Does the startup process wait for a session at this moment? */
+extern bool pgraft_replay_is_in_conflict(void);
+
 /* A session that probably blocks replay; NULL if replay is not blocked. */
 extern const PGPROC *pgraft_replay_blocker(void);
 

@@ -155,6 +155,7 @@ configure(PgraftConsensusConfig *config)
 	if (!pgraft_read_keys(&config->keys, why, sizeof why))
 		fatal(why);
 	strlcpy(config->links_file, pgraft_links_file, sizeof config->links_file);
+	config->report_replica = pgraft_report_replica;
 	config->crypto = &pgraft_server_crypto;
 	config->election_timeout_ms = (unsigned) pgraft_election_timeout;
 	config->heartbeat_interval_ms = (unsigned) pgraft_heartbeat_interval;

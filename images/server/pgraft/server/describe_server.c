@@ -67,6 +67,9 @@ pgraft_describe_server(PgraftServerFacts *server)
 	server->writable = !server->in_recovery && pgraft_commits_open();
 	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
 	server->role = pgraft_server_role(pgraft_shared->role.action, pgraft_shared->role.following_term);
+	/* It serves its reports, and an alert for a server that does not come back would be false. */
+	if (pgraft_shared->role.awaits_reports)
+		server->role = PGRAFT_ROLE_STANDBY;
 	server->sync_in_force = pgraft_shared->role.sync_in_force;
 	LWLockRelease(pgraft_shared->lock);
 	server->started_ms = unix_ms(PgStartTime);

@@ -102,6 +102,15 @@ extern PgraftDecision pgraft_role_decide(PgraftTick *tick);
 /* The host of a member's Raft address.  False if it is not in the configuration. */
 extern bool pgraft_member_host(const PgraftTick *tick, int32_t node_id, char *host, size_t size);
 
+/* report_replica.c: false while a recovery has made it a voter, to which every rule applies. */
+extern bool pgraft_is_report_replica(const PgraftTick *tick);
+
+/* Call on each tick of a report replica that does not stream from the primary.  Sets role.awaits_reports. */
+extern void pgraft_watch_reports(PgraftTick *tick);
+
+/* Its status message then.  scripts/status/report-replicas.ts knows the beginning. */
+#define PGRAFT_REPORTS_MESSAGE "replay waits for a query, or is paused: it streams again when that has ended"
+
 /* standby_steps.c */
 extern void pgraft_step_wait(PgraftTick *tick);
 extern void pgraft_step_freeze(PgraftTick *tick, uint64_t term);

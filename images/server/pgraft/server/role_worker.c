@@ -97,6 +97,7 @@ act(PgraftTick *tick, PgraftDecision decision)
 	/* After a switchover the old primary keeps holding its WAL until it stops. */
 	if (tick->switchover.to == 0 && decision.action != PGRAFT_FENCE)
 		pgraft_wal_release();
+	tick->role.awaits_reports = false;
 	switch (decision.action)
 	{
 		case PGRAFT_WAIT:
@@ -179,6 +180,8 @@ sleep_ms(const PgraftTick *tick, PgraftDecision decision)
 		case PGRAFT_STAY:
 		case PGRAFT_DISCARD:
 			return IDLE_WAIT_MS;
+		case PGRAFT_FREEZE:
+			return tick->role.awaits_reports ? IDLE_WAIT_MS : BUSY_WAIT_MS;
 		case PGRAFT_FENCE:
 			return tick->stopping ? IDLE_WAIT_MS : BUSY_WAIT_MS;
 		case PGRAFT_FOLLOW:

@@ -37,6 +37,7 @@ char *pgraft_key_file;
 char *pgraft_links_file;
 bool pgraft_confirm_membership;
 bool pgraft_logical_replication;
+bool pgraft_report_replica;
 int pgraft_max_consumers;
 int pgraft_election_timeout;
 int pgraft_heartbeat_interval;
@@ -303,6 +304,8 @@ pgraft_define_settings(void)
 				&pgraft_confirm_membership);
 	define_flag("pgraft.logical_replication", "Keeps logical failover slots through a change of the primary.",
 				&pgraft_logical_replication);
+	define_flag("pgraft.report_replica", "Asks for no vote, and lets queries outlast a change of the primary.",
+				&pgraft_report_replica);
 	define_int("pgraft.max_consumers", "Slots, and replication connections, that others than the servers may have.",
 			   &pgraft_max_consumers, 20, 1, 1000, 0);
 	define_int("pgraft.election_timeout", "Silence of the leader after which a follower stands for election.",

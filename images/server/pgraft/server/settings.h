@@ -18,6 +18,7 @@ extern char *pgraft_key_file;
 extern char *pgraft_links_file; /* "": none */
 extern bool pgraft_confirm_membership;
 extern bool pgraft_logical_replication;
+extern bool pgraft_report_replica;
 extern int pgraft_max_consumers;
 extern int pgraft_election_timeout;	  /* ms */
 extern int pgraft_heartbeat_interval; /* ms */

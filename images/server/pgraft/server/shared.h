@@ -29,6 +29,7 @@ typedef struct PgraftRoleStatus
 	uint64_t following_term; /* promotion that it follows as a standby */
 	bool incomplete;		 /* its data has not caught up after a rejoin (safety.md R3) */
 	bool low_on_disk;		 /* the file system of pg_wal is nearly full (R21) */
+	bool awaits_reports;	 /* a report replica does not stream, because its replay waits (R44) */
 	bool sync_in_force;
 	int32_t rejoin_node;			 /* primary: the server that may stop to rejoin, 0: none */
 	uint64_t oldest_lsn;			 /* primary: start of its oldest WAL, refreshed periodically */

@@ -199,12 +199,15 @@ pgraft_step_freeze(PgraftTick *tick, uint64_t term)
 	int generation;
 
 	generation = pgraft_stand_alone(tick);
-	pgraft_refuse_commits(tick, obstacle(generation, ""));
+	if (pgraft_is_report_replica(tick))
+		pgraft_watch_reports(tick);
+	pgraft_refuse_commits(tick, obstacle(generation, tick->role.awaits_reports ? PGRAFT_REPORTS_MESSAGE : ""));
 	if (!pgraft_replay_has_begun())
 		return;
 	if (!pgraft_startup_has(generation))
 	{
-		pgraft_end_conflicts();
+		if (!pgraft_is_report_replica(tick))
+			pgraft_end_conflicts();
 		return;
 	}
 	if (pgraft_wal_receiver_stop())
@@ -333,8 +336,10 @@ hurry_unless_confirming(PgraftTick *tick, uint64_t term)
 {
 	const bool confirms = !tick->role.incomplete && pgraft_wal_receiver_is_current();
 
-	tick->busy = !confirms;
-	if (confirms || XLogRecPtrIsInvalid(primary_end(tick, term)))
+	if (pgraft_is_report_replica(tick) && !pgraft_wal_receiver_is_current())
+		pgraft_watch_reports(tick);
+	tick->busy = !confirms && !tick->role.awaits_reports;
+	if (confirms || XLogRecPtrIsInvalid(primary_end(tick, term)) || pgraft_is_report_replica(tick))
 		pgraft_replay_allow_delay();
 	else
 		pgraft_replay_hurry();
@@ -346,6 +351,8 @@ hurry_unless_confirming(PgraftTick *tick, uint64_t term)
 static const char *
 standby_message(const PgraftTick *tick)
 {
+	if (tick->role.awaits_reports)
+		return PGRAFT_REPORTS_MESSAGE;
 	if (tick->standstill[0] != '\0')
 		return tick->standstill;
 	if (tick->role.incomplete)

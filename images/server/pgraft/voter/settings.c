@@ -127,6 +127,7 @@ pgraft_voter_settings(PgraftConsensusConfig *config, char *why, size_t why_size)
 	snprintf(config->listen_host, sizeof config->listen_host, "%.63s", host);
 	read_health_address(config, lines);
 	snprintf(config->links_file, sizeof config->links_file, "%s", environment("PGRAFT_LINKS_FILE"));
+	config->report_replica = environment("PGRAFT_IS_REPORT_REPLICA")[0] != '\0';
 	config->election_timeout_ms = numeric_setting(lines, "pgraft.election_timeout", PGRAFT_ELECTION_TIMEOUT_MS);
 	config->heartbeat_interval_ms = numeric_setting(lines, "pgraft.heartbeat_interval", PGRAFT_HEARTBEAT_INTERVAL_MS);
 	config->snapshot_threshold = numeric_setting(lines, "pgraft.snapshot_threshold", PGRAFT_SNAPSHOT_THRESHOLD);

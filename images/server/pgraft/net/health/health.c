@@ -152,6 +152,7 @@ pgraft_health_now(void)
 {
 	health.name = pgraft_config->self.name;
 	health.node_id = pgraft_config->self.node_id;
+	health.report_replica = pgraft_config->report_replica;
 	health.system_identifier = pgraft_config->system_identifier;
 	health.state = applied;
 	memset(&health.server, 0, sizeof health.server);

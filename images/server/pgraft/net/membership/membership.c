@@ -105,6 +105,7 @@ view_seen(int32_t id, PgraftSeen *seen)
 		return;
 	seen->fresh = true;
 	seen->formed = presence->formed;
+	seen->report_replica = presence->report_replica;
 	seen->same_group = presence->group_id[0] == '\0' || strcmp(presence->group_id, pgraft_group_id()) == 0;
 	seen->system_identifier = presence->system_identifier;
 	strcpy(seen->incarnation, presence->incarnation);

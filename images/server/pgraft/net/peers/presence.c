@@ -94,6 +94,7 @@ own_presence(void)
 
 	memset(&presence, 0, sizeof presence);
 	presence.formed = pgraft_raft_running();
+	presence.report_replica = pgraft_config->report_replica;
 	presence.configuration_index = pgraft_raft_running() ? pgraft_group_known_index() : 0;
 	presence.system_identifier = pgraft_config->system_identifier;
 	strcpy(presence.group_id, pgraft_group_id());

@@ -246,7 +246,8 @@ pgraft_group_begin(uv_loop_t *own_loop, struct raft_uv_transport *own_transport)
 		recover(recovery_term);
 	else if (found == PGRAFT_FORMATION_INTACT)
 		resume();
-	else if (!pgraft_formation_consumed(&files) && pgraft_formation_has_token(&files) && initial->n > 0)
+	else if (!pgraft_formation_consumed(&files) && pgraft_formation_has_token(&files) && initial->n > 0 &&
+			 !pgraft_config->report_replica)
 		form(initial);
 	else
 		wait_to_be_added();
@@ -257,6 +258,11 @@ pgraft_group_form(char *err, size_t err_size)
 {
 	if (pgraft_raft_running())
 		return true;
+	if (pgraft_config->report_replica)
+	{
+		snprintf(err, err_size, "this server is a report replica: it waits to be added to a cluster");
+		return false;
+	}
 	if (pgraft_formation_consumed(&files))
 	{
 		snprintf(err, err_size, "%s", WAS_FORMED);
