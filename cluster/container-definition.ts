@@ -4,6 +4,7 @@ import { addressOf, portsInside } from './endpoints.js';
 import type { HookCluster } from './hook-input.js';
 import { endpointLabel, healthLabel } from './hosts.js';
 import { buildArgumentsOf } from './image-tag.js';
+import { reportVariable } from './report-replicas.js';
 import {
   declaredLimits,
   postgresConfLines,
@@ -98,6 +99,7 @@ function environment(spec: NodeSpec, settings: ClusterSettings): string[] {
     ...(settings.logicalReplication === true ? ['PGRAFT_LOGICAL_REPLICATION=on'] : []),
     ...(settings.maxConsumers === undefined ? [] : [`PGRAFT_MAX_CONSUMERS=${settings.maxConsumers}`]),
     ...(settings.maxCopyRate === undefined ? [] : [`PGRAFT_MAX_COPY_RATE=${settings.maxCopyRate}`]),
+    ...(spec.reportReplica === true ? [`${reportVariable}=yes`] : []),
     ...machineEnvironment(spec),
   ];
 }

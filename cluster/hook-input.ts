@@ -61,6 +61,7 @@ export const hookClusterSchema = z.strictObject({
         raftPort: z.int(),
         healthPort: z.int().optional(),
         raftAddress: z.string(),
+        reportReplica: z.literal(true).optional(),
       }),
     )
     .min(1)

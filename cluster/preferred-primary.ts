@@ -1,8 +1,9 @@
 /** The setting `preferredPrimary`: the id of a server, or a zone. Pure. */
 import * as z from 'zod';
 import type { Machine } from './hosts.js';
+import { reportReplicasAmong, withoutReportReplicas } from './report-replicas.js';
 import { zoneName } from './settings/hosts.js';
-import { maximumNodes } from './topology.js';
+import { maximumNodes, type NodeSpec } from './topology.js';
 import { zonesOf } from './zones.js';
 
 const error = `neither the id of a server nor a zone; choose a number from 1 to ${maximumNodes}, or the zone of a machine of hosts`;
@@ -15,13 +16,13 @@ export const preferredPrimarySetting = z
 
 export interface Preferring {
   readonly preferredPrimary?: number | string | undefined;
-  readonly nodes: readonly { readonly id: number }[];
+  readonly nodes: readonly Pick<NodeSpec, 'id' | 'reportReplica'>[];
   readonly machines?: readonly Machine[] | undefined;
 }
 
 /** The declared servers that are preferred, by rising id. */
 export function preferredIds({ preferredPrimary, nodes, machines }: Preferring): readonly number[] {
-  const ids = nodes.map(({ id }) => id);
+  const ids = withoutReportReplicas(nodes).map(({ id }) => id);
   if (typeof preferredPrimary !== 'string') return ids.filter((id) => id === preferredPrimary);
   return zonesOf(machines, ids).find(({ name }) => name === preferredPrimary)?.ids ?? [];
 }
@@ -29,11 +30,14 @@ export function preferredIds({ preferredPrimary, nodes, machines }: Preferring):
 /** The cause and the fix, if the setting names nothing. A machine that is marked lost counts, so that recover runs. */
 export function whyNotPreferable(cluster: Preferring): string | undefined {
   const { preferredPrimary, nodes, machines } = cluster;
-  if (preferredPrimary === undefined || preferredIds({ ...cluster, nodes: machines ?? nodes }).length > 0)
-    return undefined;
-  const ids = nodes.map(({ id }) => id);
+  if (preferredPrimary === undefined) return undefined;
+  const named = preferredIds({ ...cluster, nodes: (machines ?? nodes).map(({ id }) => ({ id })) });
+  const reporting = reportReplicasAmong(nodes).map(({ id }) => id);
+  if (named.some((id) => !reporting.includes(id))) return undefined;
+  const ids = withoutReportReplicas(nodes).map(({ id }) => id);
   const choices = [...ids, ...zonesOf(machines, ids).map(({ name }) => name)];
-  const cause = typeof preferredPrimary === 'string' ? 'no server is in that zone' : 'no server has that id';
+  const absent = typeof preferredPrimary === 'string' ? 'no server is in that zone' : 'no server has that id';
+  const cause = named.length === 0 ? absent : 'that names only servers of reportReplicas, which never lead';
   return `${cause}; choose one of ${choices.join(', ')}, or leave it out`;
 }
 

@@ -18,6 +18,7 @@ import {
 import { type ExporterSettings, type ExporterSpec, exporterOf } from './exporter.js';
 import { isActive, machineIdOf, machinesOf, onMachine, type Hosts, type Machine } from './hosts.js';
 import { type PoolerSettings, type PoolerSpec, poolersOf } from './pooler.js';
+import { reportReplicasAmong, withoutReportReplicas } from './report-replicas.js';
 
 /** The most servers a cluster can have; also the number of hook slots that are always declared. */
 export const maximumNodes = 9;
@@ -62,6 +63,8 @@ export interface TopologyProps {
   readonly nodes: number;
   /** @default - all servers run on the local engine */
   readonly hosts?: Hosts | undefined;
+  /** Their ids. @default - every server votes */
+  readonly reportReplicas?: readonly number[] | undefined;
   /** Prefix of every Docker name. */
   readonly prefix: string;
   /** PostgreSQL's port of node 1 on the host. */
@@ -95,6 +98,8 @@ export interface NodeSpec {
   readonly healthPort?: number | undefined;
   /** The `host:port` at which peers reach this server's Raft member. */
   readonly raftAddress: string;
+  /** @default - it votes */
+  readonly reportReplica?: true | undefined;
 }
 
 /** A whole cluster as declared. */
@@ -262,14 +267,25 @@ export function sharedPorts(one: ClusterTopology, other: ClusterTopology): numbe
   return [...new Set(shared.map(({ port }) => port))];
 }
 
-/** The libpq URL of all declared nodes, for role and database `app`, without the password. */
+/**
+ * The libpq URL of all declared nodes, for role and database `app`, without the password. Reads avoid the report
+ * replicas. Writes try them too, because a recovery may have made one the primary.
+ */
 export function connectionUrl(
   topology: ClusterTopology,
   targetSession: TargetSession,
   naming = namingOf(undefined),
 ): string {
-  const endpoints = topology.nodes.map((node) => waysToServer(topology, node, naming).outside);
+  const voters = withoutReportReplicas(topology.nodes);
+  const nodes = targetSession === 'prefer-standby' && voters.length > 0 ? voters : topology.nodes;
+  const endpoints = nodes.map((node) => waysToServer(topology, node, naming).outside);
   return serversUrl('app', endpoints, targetSession);
+}
+
+/** Like connectionUrl(), for the report replicas alone; undefined without any. */
+export function reportUrl(topology: ClusterTopology, naming = namingOf(undefined)): string | undefined {
+  const endpoints = reportReplicasAmong(topology.nodes).map((node) => waysToServer(topology, node, naming).outside);
+  return endpoints.length === 0 ? undefined : serversUrl('app', endpoints, 'prefer-standby');
 }
 
 /** The URL of the session address on the host, for role and database `app`, without the password; undefined without poolers. */
@@ -292,5 +308,6 @@ function nodeSpec(props: TopologyProps, id: number): NodeSpec {
     raftPort,
     ...(props.healthPort !== undefined && { healthPort: serverPort(props.healthPort, id) }),
     raftAddress: addressOf({ host: container, port: raftPort }),
+    ...(props.reportReplicas?.includes(id) === true && { reportReplica: true }),
   };
 }

@@ -20,6 +20,7 @@ import {
   credentialsVolume,
   maximumNodes,
   placesOf,
+  reportUrl,
   sessionUrl,
   sharedPorts,
   type ClusterTopology,
@@ -256,6 +257,19 @@ export class PgraftCluster extends Construct {
   /** A libpq URL for clients on the host: all servers, role and database `app`, without the password. */
   url(target: 'read-write' | 'prefer-standby' = 'read-write', options: PgraftUrlOptions = {}): string {
     return this.#verified(connectionUrl(this.#topology, target, this.#naming), options);
+  }
+
+  /**
+   * Like `url()`, for long queries: it leads to the report replicas, and to no other server.
+   *
+   * @throws SettingsError unless `reportReplicas` names a server
+   */
+  reportUrl(options: PgraftUrlOptions = {}): string {
+    const url = reportUrl(this.#topology, this.#naming);
+    if (url !== undefined) return this.#verified(url, options);
+    throw new SettingsError([
+      `PgraftCluster ${this.node.path} has no report replica; name one in the prop reportReplicas`,
+    ]);
   }
 
   /**

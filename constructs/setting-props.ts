@@ -20,6 +20,12 @@ export interface PgraftSettings {
    */
   readonly preferredPrimary?: number | string | undefined;
   /**
+   * The servers of `nodes` or `hosts` that neither vote nor confirm commits, and have a URL of their own for long
+   * queries, such as `[4]`.
+   * @default - every server votes
+   */
+  readonly reportReplicas?: readonly number[] | undefined;
+  /**
    * Prefix of every Docker name, so that two clusters fit on one machine. Another prefix is another cluster.
    * @default - the construct's id, in small letters: `ShopDb` gives `shop-db`
    */

@@ -6,6 +6,7 @@ import { withoutAgeKeys } from '../../base/env-syntax.mjs';
 import { portsInside } from '../endpoints.js';
 import { eachMachine, isActive, machineIdOf, machinesOf } from '../hosts.js';
 import { whyNotPreferable } from '../preferred-primary.js';
+import { whyNoReportReplicas } from '../report-replicas.js';
 import { clusterTopology, hostPorts, type HostPort } from '../topology.js';
 import { archivingSettings } from './backup.js';
 import { referenceMistakes } from './catalog.js';
@@ -73,6 +74,7 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[], { i
     ...[standbyMistake(settings) ?? []]
       .flat()
       .map((cause) => mistake('standbyOf', given.get('standbyOf')?.written, given.get('standbyOf')?.source, cause)),
+    ...reportMistakes(settings, given),
     ...tlsMistakes(settings, given),
     ...subnetMistakes(settings, given),
     ...referenceMistakes(settings).map(({ path: [key, ...rest], value, cause }) =>
@@ -179,6 +181,17 @@ function preferenceMistakes(settings: ClusterSettings, given: ReadonlyMap<string
   const { preferredPrimary } = settings;
   const cause = preferredPrimary && whyNotPreferable({ ...clusterTopology(settings), preferredPrimary });
   return cause ? [mistake('preferredPrimary', preferredPrimary, given.get('preferredPrimary')?.source, cause)] : [];
+}
+
+function reportMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  const { reportReplicas } = settings;
+  if (reportReplicas === undefined || given.get('hosts')?.source.startsWith('cluster.json') === true) return [];
+  const { nodes, machines = nodes } = clusterTopology(settings);
+  const cause = whyNoReportReplicas(
+    reportReplicas,
+    machines.map(({ id }) => id),
+  );
+  return cause ? [mistake('reportReplicas', reportReplicas, given.get('reportReplicas')?.source, cause)] : [];
 }
 
 function subnetMistakes({ subnet, dockerProvider }: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {

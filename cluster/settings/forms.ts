@@ -28,6 +28,13 @@ export const asNames: Form = {
   inText: ': a JSON array, or comma-separated names',
 };
 
+export const asIds: Form = {
+  type: 'readonly number[]',
+  fromText: (text) => (text.trimStart().startsWith('[') ? json(text) : text.split(',').map(asNumber.fromText)),
+  inText: ': a JSON array, or comma-separated ids',
+  inCode: ', such as `[4]`',
+};
+
 export const asHosts: Form = {
   type: 'Readonly<Record<number, string | PgraftHost>>',
   fromText: (text) => {

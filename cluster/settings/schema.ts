@@ -9,6 +9,7 @@ import { versionOfImage } from '../image-tag.js';
 import { poolerSettings } from '../pooler.js';
 import { defaultMaxUpgradePause, defaultVersion, newestVersion, oldestVersion } from '../postgres-version.js';
 import { preferredPrimarySetting } from '../preferred-primary.js';
+import { reportVariable } from '../report-replicas.js';
 import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
 import { allowFromSetting } from './allow-from.js';
 import { backupSettings } from './backup.js';
@@ -18,6 +19,7 @@ import {
   asFeature,
   asFlag,
   asHosts,
+  asIds,
   asNames,
   asNumber,
   asNumberOrText,
@@ -88,6 +90,19 @@ const entries = {
       'The id of the server that is to lead, or a zone of `hosts`. After a failover, leadership returns there by a switchover, which ends open sessions',
     propDefault: 'leadership stays where a failover has put it',
     see: '../guide/sites.md#prefer-a-primary',
+  },
+  reportReplicas: {
+    variable: 'PGRAFT_REPORT_REPLICAS',
+    schema: z
+      .array(wholeNumber(1, maximumNodes, 'the id of a server'), { error: 'not a list of ids; write one such as [4]' })
+      .readonly()
+      .optional(),
+    form: asIds,
+    description:
+      'The servers of `nodes` or `hosts` that neither vote nor confirm commits, and have a URL of their own for long queries',
+    propDefault: 'every server votes',
+    see: '../guide/report-replica.md',
+    review: inVariable(reportVariable, 'no'),
   },
   prefix: {
     variable: 'PGRAFT_PREFIX',

@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { portOf, portsInside, publishedEndpoint, type Endpoint } from '../../cluster/endpoints.js';
 import { endpointLabel, healthLabel, isLost, type Machine } from '../../cluster/hosts.js';
+import { reportVariable } from '../../cluster/report-replicas.js';
 import {
   clusterLabel,
   definitionLabel,
@@ -64,6 +65,8 @@ export interface Container {
   readonly packages?: readonly string[];
   /** How its image rewinds, from its label. @default - the image is older than that label */
   readonly rewind?: string;
+  /** From its variables. @default - it was declared to vote */
+  readonly reportReplica?: true;
 }
 
 /** A container that routes clients to the servers. */
@@ -377,6 +380,7 @@ function container(one: z.infer<typeof inspected>): Container {
     definition: Config.Labels[definitionLabel],
     image: Config.Image,
     environment: Config.Env?.filter(isDeclaredVariable),
+    ...(Config.Env?.includes(`${reportVariable}=yes`) === true && { reportReplica: true }),
     release: Config.Labels[releaseLabel],
     ...(Config.Labels[packagesLabel] !== undefined && { packages: Config.Labels[packagesLabel].split(',') }),
     ...(Config.Labels[rewindLabel] !== undefined && { rewind: Config.Labels[rewindLabel] }),

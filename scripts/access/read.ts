@@ -81,7 +81,8 @@ async function readServer(
   const entryPoint = silent ? await askState(docker, full, entryPointDeadline).catch(unlessMachine) : undefined;
   const { postgres, raft, members } = answer;
   const docked = dockerView(prefix, container);
-  return { node: { id, name, container: full, docker: docked, entryPoint, endpoint, postgres, raft }, members };
+  const node = { id, name, container: full, docker: docked, entryPoint, endpoint, postgres, raft };
+  return { node: { ...node, ...(container.reportReplica && { reportReplica: true }) }, members };
 
   /** A machine may die after it was listed. The next listing shows that. */
   function unlessMachine(error: unknown): NodeAnswer {

@@ -94,6 +94,8 @@ export interface NodeView {
   readonly container: string;
   /** Its machine does not answer or is marked lost, so nothing is known of it: it may well run. @default false */
   readonly unreachable?: true;
+  /** Its container is that of a report replica; see isReportReplica(). @default - it is not, or none was found */
+  readonly reportReplica?: true;
   readonly docker: DockerView;
   /** The output of `pgraft-node state`; read only when PostgreSQL or Raft did not answer. */
   readonly entryPoint: NodeAnswer | undefined;
@@ -241,6 +243,11 @@ export interface MemberView {
 
 export function findNode(view: ClusterView, id: number): NodeView | undefined {
   return view.nodes.find((node) => node.id === id);
+}
+
+/** False if a recovery has given the report replica a vote: it is then a server like the others. */
+export function isReportReplica(view: ClusterView, id: number): boolean {
+  return findNode(view, id)?.reportReplica === true && !view.members.some((one) => one.id === id && one.voter);
 }
 
 /** The Raft leader. If several servers claim to lead, the newest term wins. */

@@ -7,6 +7,7 @@ import { shownName } from '../../cluster/catalog.js';
 import { forContainers, namedPooler, namedServer, type Naming } from '../../cluster/client-hosts.js';
 import { insideEndpoint, type Endpoint } from '../../cluster/endpoints.js';
 import { isActive } from '../../cluster/hosts.js';
+import { reportReplicasAmong, withoutReportReplicas } from '../../cluster/report-replicas.js';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { authorityFile, credentialsDirectory } from '../../cluster/tls.js';
 import { cut, openCommand } from '../lib/command-line.js';
@@ -43,6 +44,7 @@ import { readNaming } from '../operations/clients/read-naming.js';
 
 interface Options {
   readonly readOnly?: boolean;
+  readonly report?: boolean;
   readonly driver?: Driver;
   readonly container?: boolean;
   readonly pooler?: boolean;
@@ -64,6 +66,7 @@ export const command = openCommand('url')
     "for this database; by default the role's namesake, or else the only one that it was given",
   )
   .option('--read-only', 'the URL for reads: standbys first')
+  .option('--report', 'the URL for long queries: the report replicas, and no other server')
   .option('--driver <name>', `in the form that this driver takes: ${drivers.join(', ')}`, driverName)
   .option('--container', "for clients in containers on the cluster's network")
   .option('--session', 'the one address that always leads to the primary, for every driver and tool')
@@ -79,6 +82,8 @@ export const command = openCommand('url')
 export async function run(): Promise<number> {
   const wanted = readOptions();
   const { readOnly, driver, isDriverGiven, pooled, wantsSession, role, database, tcpUserTimeout } = wanted;
+  if (wanted.report && (wantsSession || pooled))
+    command.error(`error: no pooler leads to a report replica; leave out ${pooled ? '--pooler' : '--session'}`);
   if (wantsSession && pooled) command.error('error: --session and --pooler are two addresses; choose one of them');
   if (wantsSession && readOnly)
     command.error(
@@ -206,6 +211,7 @@ type Named = Wanted & { readonly naming: Naming };
 function readOptions() {
   const {
     readOnly = false,
+    report = false,
     driver,
     container = false,
     pooler = false,
@@ -213,7 +219,7 @@ function readOptions() {
     role = 'app',
     ...rest
   } = command.opts<Options>();
-  const address = { readOnly, inside: container, pooled: pooler, wantsSession: session };
+  const address = { readOnly: readOnly || report, report, inside: container, pooled: pooler, wantsSession: session };
   return { ...rest, ...address, driver: driver ?? 'libpq', isDriverGiven: driver !== undefined, role };
 }
 
@@ -245,9 +251,17 @@ async function serverEndpoints(
 ): Promise<Endpoint[]> {
   const { driver, inside, naming } = wanted;
   const port = containers[0]?.postgres?.port;
-  if (machines !== undefined && port !== undefined && takesSeveralHosts(driver))
-    return machines.filter(isActive).map((machine) => namedServer(naming, { host: machine.address, port }, machine));
-  const servers = takesSeveralHosts(driver) ? containers : [await serverNow(containers, live, wanted)];
+  const avoided = avoidedServers(containers, wanted);
+  if (machines !== undefined && port !== undefined && takesSeveralHosts(driver) && !wanted.report)
+    return machines
+      .filter((machine) => isActive(machine) && !avoided.includes(machine.id))
+      .map((machine) => namedServer(naming, { host: machine.address, port }, machine));
+  const usable = containers.filter(({ node }) => !avoided.includes(node));
+  if (wanted.report && usable.length === 0)
+    throw new UserError(
+      `cluster ${live.prefix} has no report replica that can be asked; name one in reportReplicas, or see ${commandName('status')}`,
+    );
+  const servers = takesSeveralHosts(driver) ? usable : [await serverNow(usable, live, wanted)];
   return servers.flatMap(({ container, postgres }) => {
     const { machine } = live.docker.engineOf(container);
     const outside = postgres && namedServer(naming, postgres, machine);
@@ -255,6 +269,13 @@ async function serverEndpoints(
     const own = insideEndpoint('postgres', container);
     return forContainers(naming, own, outside ?? own);
   });
+}
+
+/** Their ids. Writes avoid no server, because a recovery may have made a report replica the primary. */
+function avoidedServers(containers: readonly Container[], { readOnly, report }: Wanted): number[] {
+  const others = withoutReportReplicas(containers);
+  if (report) return others.map(({ node }) => node);
+  return readOnly && others.length > 0 ? reportReplicasAmong(containers).map(({ node }) => node) : [];
 }
 
 function poolerAmong(poolers: readonly Pooler[], prefix: string, { readOnly }: Wanted): Pooler {
@@ -307,11 +328,12 @@ function driverName(text: string): Driver {
 async function serverNow(containers: readonly Container[], live: Live, wanted: Wanted): Promise<Container> {
   const view = await readExistingCluster(live, { askEntryPoint: false, askWorker: true });
   const primary = primaryOf(view)?.id;
-  const standby = view.nodes.find(({ id, postgres }) => id !== primary && postgres.accepting)?.id;
+  const usable = view.nodes.filter(({ id }) => containers.some(({ node }) => node === id));
+  const standby = usable.find(({ id, postgres }) => id !== primary && postgres.accepting)?.id;
   const id = wanted.readOnly ? (standby ?? primary) : primary;
-  const server = containers.find(({ node }) => node === id);
+  const server = containers.find(({ node }) => node === id) ?? (wanted.report ? containers[0] : undefined);
   if (server === undefined) throw new UserError(`no server accepts writes now; ${commandName('status')} tells why`);
-  if (containers.length > 1) console.error(noFailover(server, wanted));
+  if (containers.length > 1 && !wanted.report) console.error(noFailover(server, wanted));
   return server;
 }
 

@@ -1,4 +1,5 @@
 /** Runs commands of `pgraft-node`, the entry point, in a server's container. */
+import { withoutReportReplicas } from '../../cluster/report-replicas.js';
 import type { NodeSpec } from '../../cluster/topology.js';
 import { debounce, type Clock } from '../lib/clock.js';
 import { messageOf, UserError } from '../lib/errors.js';
@@ -15,7 +16,7 @@ export interface SecretsToSend {
   readonly docker: Docker;
   readonly secrets: Secrets;
   /** Every declared server. */
-  readonly nodes: readonly Pick<NodeSpec, 'id' | 'name' | 'raftAddress'>[];
+  readonly nodes: readonly Pick<NodeSpec, 'id' | 'name' | 'raftAddress' | 'reportReplica'>[];
   /** Also sends the token that allows the group to form once. @default false */
   readonly form?: boolean;
 }
@@ -71,7 +72,9 @@ export async function sendSecrets(container: string, { docker, secrets, nodes, f
       return configure(rest);
     });
   await sendTls(container, docker);
-  await configure(configureLines(secrets, { initialCluster: initialClusterOf(nodes), form }));
+  // a group is formed with every listed server as a voter; later the list only leads to the primary
+  const initialCluster = initialClusterOf(form ? withoutReportReplicas(nodes) : nodes);
+  await configure(configureLines(secrets, { initialCluster, form }));
 }
 
 /** A server's position in the list is its id, so the place of an absent id is empty. */

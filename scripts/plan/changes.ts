@@ -2,7 +2,9 @@
 import { hookAddress, hookAt, hookTable, type Hook } from '../../cluster/hooks.js';
 import { onMachine } from '../../cluster/hosts.js';
 import { markerAddress, type Marker } from '../../cluster/marker.js';
+import { reportVariable } from '../../cluster/report-replicas.js';
 import type { BackupSettings } from '../../cluster/settings/backup.js';
+import { variablesIn } from '../../cluster/settings/traces.js';
 import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
 import { backupChange, parseBackupSettings, type BackupChange } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';
@@ -34,6 +36,8 @@ export interface NodeChange {
   readonly causes: readonly Cause[];
   /** It is removed with its lost machine, on whose disk the data stays. @default false */
   readonly abandoned?: true;
+  /** It is declared as a report replica, or is removed as one. @default false */
+  readonly reportReplica?: true;
 }
 
 export interface ClusterChanges {
@@ -261,6 +265,9 @@ function slot(prefix: string, id: number, plan: TerraformPlan, byVolume: boolean
         ? [{ setting: 'hosts' }]
         : nodeCauses(action, container, volume),
     ...((container?.forgotten ?? volume?.forgotten) && { abandoned: true as const }),
+    ...(variablesIn((container?.after ?? container?.before)?.['env']).has(reportVariable) && {
+      reportReplica: true as const,
+    }),
   };
   return [{ node, before, after }];
 }

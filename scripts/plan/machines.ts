@@ -19,7 +19,10 @@ export function silenceSentences({ situation, changes, machines = [] }: ReviewIn
   const isAlive = (id: number) => situation.kind === 'live' && isHeard(situation.view, id);
   const dead = silent.map(({ id }) => id).filter((id) => changes.deployed.includes(id) && !isAlive(id));
   return silent.map(({ id, problem }) => {
-    const end = id === dead.at(-1) ? `; ${lostAdvice(machines, dead)}` : '.';
+    const end =
+      id === dead.at(-1)
+        ? `; ${lostAdvice(machines, dead, situation.kind === 'live' ? situation.view.members : [])}`
+        : '.';
     return `Every deploy of this stack fails until machine ${id} answers: ${problem}${end}`;
   });
 }
@@ -49,9 +52,12 @@ export function machineWarnings(input: ReviewInput): Finding[] {
   return [...silenceSentences(input).map(refused), ...ofGoing];
 }
 
-/** Which machines may fail after the deploy, and what then; undefined without `hosts`. */
-export function machinesSentence({ machines }: Pick<ReviewInput, 'machines'>): string | undefined {
-  const active = machines?.filter(isActive) ?? [];
+/** Which machines of `voters` may fail after the deploy, and what then; undefined without `hosts`. */
+export function machinesSentence(
+  { machines = [] }: Pick<ReviewInput, 'machines'>,
+  voters: readonly number[],
+): string | undefined {
+  const active = machines.filter((machine) => isActive(machine) && voters.includes(machine.id));
   if (active.length === 0) return undefined;
   const may = toleratedFailures(active.length);
   const all = list(active.map(({ id, address }) => `${id} (${address})`));

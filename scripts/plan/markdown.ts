@@ -121,8 +121,9 @@ function dataWord({ data, abandoned }: NodeChange): string {
   return abandoned === true ? 'left on the lost machine' : dataWords[data];
 }
 
-function machinesLine({ machines, zones }: Review): string[] {
+function machinesLine({ machines, zones, reportReplicas }: Review): string[] {
   return [
+    ...(reportReplicas === undefined ? [] : [`**Report replicas**: ${reportReplicas}`]),
     ...(machines === undefined ? [] : [`**Machines**: ${machines}`]),
     ...(zones === undefined ? [] : [`**Zones**: ${zones.sentence}`]),
   ];
@@ -143,7 +144,7 @@ function causeText({ setting, from, to }: Cause): string {
   return from === undefined || to === undefined ? setting : `${setting}: ${code(from)} → ${code(to)}`;
 }
 
-function quorumTable({ quorum: { before, up, after } }: Review): string {
+function quorumTable({ quorum: { before, up, after }, nodes }: Review): string {
   const row = (name: string, of: (group: Group) => string) => [
     name,
     before === null ? '–' : of(before),
@@ -152,7 +153,7 @@ function quorumTable({ quorum: { before, up, after } }: Review): string {
   return table(
     ['', 'now', 'after'],
     [
-      row('servers', ({ servers }) => `${servers}`),
+      row(nodes.some(({ reportReplica }) => reportReplica) ? 'voters' : 'servers', ({ servers }) => `${servers}`),
       row('majority', ({ majority, servers }) => `${majority} of ${servers}`),
       row('may fail while writes go on', ({ mayFail }) => `${mayFail}`),
       row('standbys that confirm a commit', ({ confirming }) => `${confirming}`),

@@ -3,6 +3,7 @@ import { commandName } from '../../base/commands.mjs';
 import { findNode } from '../access/view.js';
 import { isTouched } from './changes.js';
 import { gaps, partition, type Procedure } from './procedure.js';
+import { declaredVoters } from './report-replicas.js';
 import { finding, type Facts, type Finding, type ReviewInput } from './situation.js';
 import { upgradeOf } from './upgrade.js';
 
@@ -14,8 +15,9 @@ export function formerPrimaries(input: ReviewInput, facts: Facts): number[] {
 }
 
 /** Those that may lead when the work on the servers is done. */
-function lastLeaders(input: ReviewInput, { first, primary }: Facts): readonly number[] {
-  const { declared, nodes } = input.changes;
+function lastLeaders(input: ReviewInput, { first, primary, voters }: Facts): readonly number[] {
+  const { nodes } = input.changes;
+  const declared = declaredVoters(input.changes, { voters });
   if (first || upgradeOf(input) !== undefined) return declared.slice(0, 1);
   const staying = declared.filter((id) => input.changes.deployed.includes(id));
   if (primary === undefined) return staying;
@@ -43,7 +45,7 @@ export function withPreferredPrimary(procedure: Procedure, input: ReviewInput, f
   const condition = isNeeded ? 'if it is sound' : 'if it is sound and does not lead by then';
   const steps = [...procedure.steps, `${names} (preferred): takes over by a switchover, ${condition}`];
   if (facts.first) return { ...procedure, steps, leadership: `${procedure.leadership} ${names} leads in the end.` };
-  const { words, longest } = input.changes.declared.length === 2 ? gaps.switchoverOfTwo : gaps.switchover;
+  const { words, longest } = declaredVoters(input.changes, facts).length === 2 ? gaps.switchoverOfTwo : gaps.switchover;
   const { leadershipMoves, longestWait, writes } = procedure;
   const isOnly = leadershipMoves === 'no';
   const now = facts.primary === undefined ? '' : `${facts.primary.container} leads. `;
@@ -74,10 +76,10 @@ function described(preferredPrimary: string): string {
 }
 
 /** Automatic switchovers are new to the clients, so the deploy that turns them on is Careful. */
-export function preferenceWarnings({ changes: { placement, declared } }: ReviewInput, { first }: Facts): Finding[] {
-  const { from, to } = placement.preferredPrimary ?? {};
+export function preferenceWarnings({ changes }: ReviewInput, facts: Facts): Finding[] {
+  const { from, to } = changes.placement.preferredPrimary ?? {};
   // fewer than three servers have no return
-  if (first || from !== undefined || to === undefined || declared.length < 3) return [];
+  if (facts.first || from !== undefined || to === undefined || declaredVoters(changes, facts).length < 3) return [];
   return [finding(`After each failover, leadership returns to ${described(to)} by itself. That ends open sessions.`)];
 }
 

@@ -4,6 +4,7 @@ import { toleratedFailures } from '../../cluster/quorum.js';
 import { rollOrder, type RollRules } from '../../cluster/roll-order.js';
 import { settingChanges } from './causes.js';
 import { byAction, type ClusterChanges, type NodeChange, type NodesByAction } from './changes.js';
+import { getsVote } from './report-replicas.js';
 import type { Facts } from './situation.js';
 import { containers } from './format.js';
 
@@ -38,11 +39,14 @@ export function procedureOf(changes: ClusterChanges, facts: Facts): Procedure {
   const { first } = facts;
   // clients notice no difference between the two
   const cycled = { ...parts, replaced: [...parts.replaced, ...parts.restarted] };
+  // no write waits for a report replica
+  const votes = (node: NodeChange) => facts.voters.includes(node.id) || !(node.reportReplica ?? getsVote(node));
+  const voting = { ...cycled, replaced: cycled.replaced.filter(votes), removed: cycled.removed.filter(votes) };
   return {
     atOnce: first ? 0 : maxUnavailable(cycled, facts),
     steps: first ? firstSteps(changes) : stepsOf(parts, changes, facts),
-    ...leadershipOf(cycled, facts),
-    ...writesOf(cycled, facts),
+    ...leadershipOf(voting, facts),
+    ...writesOf(voting, facts),
   };
 }
 

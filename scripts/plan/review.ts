@@ -15,6 +15,7 @@ import { preferenceRemarks, withPreferredPrimary } from './preferred-primary.js'
 import { procedureOf, type Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import { removalOf } from './removal.js';
+import { declaredVoters, isForReports, reportReplicasSentence } from './report-replicas.js';
 import { factsOf, type Facts, type Finding, type Outcome, type ReviewInput } from './situation.js';
 import { passiveRole, standbyJudgement, standbyRemarks } from './standby.js';
 import { upgradeOf, withUpgrade } from './upgrade.js';
@@ -59,6 +60,8 @@ export interface Review {
   readonly machines?: string;
   /** Which zones may fail. @default - the machines have no zones */
   readonly zones?: ZonesReview;
+  /** The servers that `quorum` does not count. @default - there are none afterwards */
+  readonly reportReplicas?: string;
   /** What could not be found out. */
   readonly unknown: readonly string[];
 }
@@ -77,11 +80,12 @@ export function review(input: ReviewInput): Review {
     procedure,
     backups,
   } = removal ?? standbyJudgement(input, facts) ?? changeOf(input, facts);
-  const servers =
-    removal === undefined ? changes.declared.length : nodes.filter(({ action }) => action === 'none').length;
+  const kept = nodes.filter((node) => node.action === 'none' && !isForReports(node, facts));
+  const servers = (removal === undefined ? declaredVoters(changes, facts) : kept).length;
   const stays = removal === undefined ? changes : undefined;
   const isPassive = passiveRole(input, facts) !== undefined;
-  const machines = stays && !isPassive ? machinesSentence(input) : undefined;
+  const machines = stays && !isPassive ? machinesSentence(input, declaredVoters(changes, facts)) : undefined;
+  const reportReplicas = stays && reportReplicasSentence(stays, facts);
   const zones = stays && !isPassive ? zonesReview(input, facts) : undefined;
   const catalog = stays && input.catalog;
   return {
@@ -119,6 +123,7 @@ export function review(input: ReviewInput): Review {
     ...(catalog !== undefined && { catalog: catalog.changes }),
     ...(machines !== undefined && { machines }),
     ...(zones !== undefined && { zones }),
+    ...(reportReplicas !== undefined && { reportReplicas }),
     unknown: unknownOf(input),
   };
 }

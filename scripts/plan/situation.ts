@@ -9,6 +9,7 @@ import type { ClusterChanges, NodeChange } from './changes.js';
 import type { PlannedCluster } from './clusters.js';
 import type { MarkerVerdict } from './marker.js';
 import type { PlannedUpgrade } from './upgrade.js';
+import { deployedVoters } from './report-replicas.js';
 import { releaseSetting } from './causes.js';
 
 /** `absent`: Docker answers, and nothing there belongs to the cluster. */
@@ -152,7 +153,7 @@ export function factsOf({
   if (situation.kind !== 'live') {
     // An absent cluster is known to have no voter up.
     const up = situation.kind === 'absent' ? 0 : undefined;
-    return { first, voters: changes.deployed, ...nothing, up };
+    return { first, voters: deployedVoters(changes), ...nothing, up };
   }
   const { view } = situation;
   const primary = primaryOf(view);

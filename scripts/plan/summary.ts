@@ -4,6 +4,7 @@ import { toleratedFailures } from '../../cluster/quorum.js';
 import { byAction, changesVersion, logicalChange, type ClusterChanges, type DataAction } from './changes.js';
 import { placementClauses } from './preferred-primary.js';
 import type { Procedure } from './procedure.js';
+import { declaredVoters, isForReports, reportReplicaClauses } from './report-replicas.js';
 import type { Level } from './review.js';
 import type { Facts, ReviewInput } from './situation.js';
 import { containers, count, list } from './format.js';
@@ -50,13 +51,15 @@ function first(
 
 function changeClause(input: ReviewInput, { voters }: Facts, { replaced: emptied }: DataReview): string {
   const { changes, catalog } = input;
-  const { nodes, deployed, declared, backups, protection, image, unfinished } = changes;
+  const { nodes, deployed, backups, protection, image, unfinished } = changes;
   const turnsBackups = backups !== undefined && (backups.before === undefined || backups.after === undefined);
   // that setting comes and goes with the backups
   const reloads = changes.reloads.filter(
     ({ setting }) => !turnsBackups || setting !== 'postgresSettings.archive_timeout',
   );
-  const { added, removed, replaced, updated, restored, restarted } = byAction(nodes);
+  const { replaced, updated, restored, restarted } = byAction(nodes);
+  const { added, removed } = byAction(nodes.filter((node) => !isForReports(node, { voters })));
+  const declared = declaredVoters(changes, { voters });
   const parts: string[] = [];
   if (restored.length > 0) parts.push(`recreates ${containers(restored)}`);
   if (added.length > 0 && removed.length > 0)
@@ -74,6 +77,7 @@ function changeClause(input: ReviewInput, { voters }: Facts, { replaced: emptied
     const who = all && replaced.length > 1 ? `all ${replaced.length} servers` : containers(replaced);
     parts.push(`replaces ${who}${replaced.length > 1 ? ', one at a time' : ''}`);
   }
+  parts.push(...reportReplicaClauses(changes, { voters }));
   if (upgradeOf(input) !== undefined) parts.push(`upgrades the data to PostgreSQL ${newestVersion}`);
   if (restarted.length > 0)
     parts.push(`restarts ${containers(restarted)}${restarted.length > 1 ? ', one at a time' : ''}`);

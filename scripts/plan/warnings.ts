@@ -14,6 +14,7 @@ import { networkWarnings } from './network.js';
 import { preferenceWarnings } from './preferred-primary.js';
 import type { Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
+import { declaredVoters, getsVote, isForReports } from './report-replicas.js';
 import {
   doubt,
   refused,
@@ -54,7 +55,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       ...changes.tls.warnings,
       ...(input.catalog?.warnings ?? []),
     ].map((text) => finding(text)),
-    ...zoneWarnings(input),
+    ...zoneWarnings(input, facts),
     ...preferenceWarnings(input, facts),
     ...upgradeWarnings(input),
     ...settingWarnings(changes.nodes, refusals),
@@ -263,8 +264,9 @@ function unhealthyWarnings(changes: ClusterChanges, facts: Facts, view: ClusterV
 }
 
 /** Growing from one server to two lowers availability. */
-function growWarnings({ declared, nodes }: ClusterChanges, { voters }: Facts): string[] {
-  if (declared.length !== 2 || voters.length !== 1 || !nodes.some(({ action }) => action === 'added')) return [];
+function growWarnings(changes: ClusterChanges, { voters }: Facts): string[] {
+  const grows = changes.nodes.some((node) => node.action === 'added' || getsVote(node));
+  if (declaredVoters(changes, { voters }).length !== 2 || voters.length !== 1 || !grows) return [];
   return [
     'Two servers keep two copies of the data, and both are needed: the loss of either stops writes. Three servers survive the loss of one.',
   ];
@@ -284,7 +286,7 @@ function shrinkWarnings(nodes: readonly NodeChange[], { voters }: Facts): string
       : [
           `${list(volumes)} ${volumes.length === 1 ? 'is' : 'are'} deleted with ${volumes.length === 1 ? 'its' : 'their'} data; ${rest === 1 ? 'one server' : `${rest} servers`} keep${rest === 1 ? 's' : ''} all of it.`,
         ];
-  const added = nodes.filter(({ action }) => action === 'added');
+  const added = nodes.filter((node) => node.action === 'added' && !isForReports(node, { voters }));
   if (added.length > 0)
     return [...gone, ...exchangeWarnings(removed, added, { may, before: toleratedFailures(voters.length) })];
   const less =

@@ -8,6 +8,7 @@ import type { NodeChange } from './changes.js';
 import { containers, list } from './format.js';
 import { formerPrimaries, isPaused } from './preferred-primary.js';
 import { partition } from './procedure.js';
+import { declaredVoters } from './report-replicas.js';
 import { finding, type Facts, type Finding, type ReviewInput } from './situation.js';
 import { upgradeOf } from './upgrade.js';
 
@@ -38,7 +39,8 @@ interface Step {
 /** Undefined if the machines have no zones. */
 export function zonesReview(input: ReviewInput, facts: Facts): ZonesReview | undefined {
   const { machines = [], changes, situation } = input;
-  const zones = zonesOf(machines, changes.declared);
+  const declared = declaredVoters(changes, facts);
+  const zones = zonesOf(machines, declared);
   if (zones.length === 0) return undefined;
   const ofStatus = situation.kind === 'live' ? zonesThatMayFail({ ...situation.view, machines }) : undefined;
   const steps = stepsOf(input, facts).map(({ when, moments, needs, isNow = false }) => {
@@ -48,7 +50,7 @@ export function zonesReview(input: ReviewInput, facts: Facts): ZonesReview | und
       .filter(({ name }) => moments.every(({ voters, down }) => mayZoneFail(name, machines, voters, down)));
     return { when, mayFail: mayFail.map(({ name }) => name) };
   });
-  const needed = neededZones(machines, changes.declared);
+  const needed = neededZones(machines, declared);
   const all = list(zones.map(({ name, ids }) => `${name} (${ids.join(', ')})`));
   const mayFail = zones.map(({ name }) => name).filter((name) => !needed.some((zone) => zone.name === name));
   return { sentence: `${all}. ${outlook(zones, needed)}`, mayFail, steps };
@@ -64,7 +66,8 @@ function neededZones(machines: readonly Machine[], voters: readonly number[]): Z
   return zonesOf(machines, voters).filter(({ name }) => !mayZoneFail(name, machines, voters));
 }
 
-export function zoneWarnings({ machines = [], changes: { declared } }: ReviewInput): Finding[] {
+export function zoneWarnings({ machines = [], changes }: ReviewInput, facts: Facts): Finding[] {
+  const declared = declaredVoters(changes, facts);
   const fix =
     zonesOf(machines, declared).length === 2
       ? 'Of two zones, one is always needed: add a third.'
@@ -79,7 +82,7 @@ export function zoneWarnings({ machines = [], changes: { declared } }: ReviewInp
 
 function stepsOf(input: ReviewInput, facts: Facts): Step[] {
   const { changes, machines = [], situation } = input;
-  const { declared } = changes;
+  const declared = declaredVoters(changes, facts);
   if (facts.first) return [{ when: 'afterwards', moments: [{ voters: declared, down: [] }] }];
   const { removed, replaced, restored, restarted, primaryFirst } = partition(changes);
   const primary = facts.primary?.id;

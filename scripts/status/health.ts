@@ -1,6 +1,7 @@
 /** Finds and describes the problems that make a cluster unhealthy. It asks no server. */
 import { commandName } from '../../base/commands.mjs';
 import { majority, quorumState, toleratedFailures } from '../../cluster/quorum.js';
+import { withoutReportReplicas } from '../../cluster/report-replicas.js';
 import { networkName } from '../../cluster/topology.js';
 import { creatingCommand, seemsInOwnStack, stackDeploy } from '../lib/own-stack.js';
 import { missingProblems } from './dependencies.js';
@@ -10,6 +11,7 @@ import { tlsProblems } from './certificates.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
+import { awaitsReports } from './report-replicas.js';
 import { lostServerProblems } from './lost-servers.js';
 import { dockerFor, isHeard, unaskedLeader, unreachableProblem } from './machine-advice.js';
 import { sizeText } from './format.js';
@@ -22,6 +24,7 @@ import { verificationProblems } from './verification-lines.js';
 import {
   findNode,
   isLeaderUnknown,
+  isReportReplica,
   leaderOf,
   newestTerm,
   primaryOf,
@@ -82,10 +85,10 @@ export function quorumOf(view: ClusterView) {
   return { ...quorumState(voters, down), needed: majority(voters.length) };
 }
 
-/** Ids of the voters; until members are known, of every node. */
+/** Ids of the voters; until members are known, of every node but the report replicas. */
 export function votersOf(view: ClusterView): number[] {
   const reported = view.members.filter(({ voter }) => voter).map(({ id }) => id);
-  return reported.length > 0 ? reported : view.nodes.map(({ id }) => id);
+  return reported.length > 0 ? reported : withoutReportReplicas(view.nodes).map(({ id }) => id);
 }
 
 /** The problem that keeps a server from performing its role, if any. */
@@ -208,12 +211,12 @@ function membershipProblem(view: ClusterView, { id, raft }: NodeView): string | 
   }
   const member = view.members.find((candidate) => candidate.id === id);
   if (member === undefined) return 'not a member of the Raft group';
-  return member.voter ? undefined : 'a spare: it does not vote';
+  return member.voter || isReportReplica(view, id) ? undefined : 'a spare: it does not vote';
 }
 
 /** The extension's explanation of what blocks the server's role. */
-function roleProblem({ raft }: NodeView): string | undefined {
-  return raft.available ? raft.message : undefined;
+function roleProblem(node: NodeView): string | undefined {
+  return node.raft.available && !awaitsReports(node) ? node.raft.message : undefined;
 }
 
 /** Only queries that read a damaged page fail; the server keeps serving the rest. */
@@ -228,14 +231,14 @@ function pagesProblem(view: ClusterView, { id, name, postgres }: NodeView): stri
 
 function streamProblem(view: ClusterView, node: NodeView): string | undefined {
   const primary = primaryOf(view);
-  if (primary === undefined || primary.id === node.id) return undefined;
+  if (primary === undefined || primary.id === node.id || awaitsReports(node)) return undefined;
   const stream = streamOf(primary, node);
   // the worker does not tell an incomplete stream from none
   if (stream === undefined && whyBusy(primary) !== undefined) return `confirms no commit of ${primary.container}`;
   if (stream === undefined) return `does not stream from ${primary.container}`;
   if (stream.incomplete === true) return 'its new data is being completed: it confirms no commit until then';
   if (stream.state !== 'streaming') return `its stream from ${primary.container} is in state ${stream.state}`;
-  if (stream.syncState !== 'quorum' && stream.syncState !== 'sync') {
+  if (stream.syncState !== 'quorum' && stream.syncState !== 'sync' && !isReportReplica(view, node.id)) {
     return `streams, but is not named in the synchronous setting (sync_state ${stream.syncState})`;
   }
   return undefined;

@@ -11,8 +11,16 @@ export function dockerFor({ machines }: { readonly machines?: readonly Machine[]
   return dockerAt(machines?.find((machine) => machine.id === id));
 }
 
-/** How to give up machines `ids`. It ends with what is to be pasted: JSON suits the prop, cdktf.json and the variable. */
-export function lostAdvice(machines: readonly Machine[], ids: readonly number[]): string {
+/**
+ * How to give up machines `ids`. It ends with what is to be pasted: JSON suits the prop, cdktf.json and the variable.
+ *
+ * @param members @default - every machine has a voter
+ */
+export function lostAdvice(
+  machines: readonly Machine[],
+  ids: readonly number[],
+  members: ClusterView['members'] = [],
+): string {
   const marked = machines.map((one): Machine => (ids.includes(one.id) ? { ...one, state: 'lost' } : one));
   const hosts = JSON.stringify(Object.fromEntries(marked.map((one) => [one.id, asWritten(one)])));
   const countIn = (all: readonly Machine[]) => withoutLost(all).length;
@@ -20,7 +28,8 @@ export function lostAdvice(machines: readonly Machine[], ids: readonly number[])
   if (countIn(marked) === 0)
     return `${gone}, restore a backup with these hosts and new machines under other ids: ${hosts}`;
   // a command does not run a user's stack, and knows only its last deploy
-  if (countIn(marked) < majority(countIn(machines)))
+  const votes = ({ id }: Machine) => !members.some((member) => member.id === id && !member.voter);
+  if (countIn(marked.filter(votes)) < majority(countIn(machines.filter(votes))))
     return `${gone}, run this, and then deploy with the same hosts: PGRAFT_HOSTS='${hosts}' ${commandName('recover')}`;
   const slots = Array.from({ length: maximumNodes }, (_, index) => index + 1);
   const free = slots.filter((id) => !machines.some((one) => one.id === id)).slice(0, ids.length);

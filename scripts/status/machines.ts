@@ -33,7 +33,7 @@ export function machineLines(view: ClusterView, paint: Paint): string[] {
   return [
     ...machines.map((machine) => `Machine ${machine.id} : ${machine.ssh}, ${stateOf(machine)}`),
     ...zoneLines(view, paint),
-    ...(dead.length === 0 ? [] : [paint.notable(`- ${lostAdvice(machines, dead)}`)]),
+    ...(dead.length === 0 ? [] : [paint.notable(`- ${lostAdvice(machines, dead, view.members)}`)]),
   ];
 
   function stateOf({ id, address, state, problem }: MachineView): string {

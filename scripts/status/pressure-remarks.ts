@@ -3,7 +3,7 @@ import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
 import type { Pressure } from '../access/view-details.js';
 import { sizeText } from './format.js';
-import { findNode, type ClusterView } from '../access/view.js';
+import { isReportReplica, findNode, type ClusterView } from '../access/view.js';
 import { dockerFor } from './machine-advice.js';
 
 const minute = 60_000;
@@ -47,7 +47,7 @@ export function pressureRemarks(view: ClusterView): string[] {
     ...absenceRemarks(view, pressure, context),
     ...preparedRemarks(pressure, context),
     ...transactionRemarks(pressure, context),
-    ...replayRemarks(pressure, context),
+    ...replayRemarks(pressure, context, isReportReplica(view, pressure.id)),
   ]);
 }
 
@@ -133,17 +133,18 @@ function transactionRemarks({ transaction }: Pressure, { age, isOlder }: ServerC
 }
 
 /** Stalled replay slows a failover: a standby must replay its backlog before promotion. */
-function replayRemarks({ replay }: Pressure, { name, age, isOlder }: ServerContext): string[] {
+function replayRemarks({ replay }: Pressure, { name, age, isOlder }: ServerContext, isForReports: boolean): string[] {
   if (replay === null) return [];
+  const effect = isForReports ? 'so that its rows grow older' : 'so that a failover would take longer';
   const on = `${commandName('psql', name)} -- -c`;
   if (replay.paused) {
-    return [`replay is paused, so that a failover would take longer; ${on} "select pg_wal_replay_resume()" ends that`];
+    return [`replay is paused, ${effect}; ${on} "select pg_wal_replay_resume()" ends that`];
   }
   const { blocker } = replay;
   if (blocker === null || !isOlder(blocker.since, reportAfter.reader)) return [];
   const what = blocker.writesToClient ? 'whose client does not read its answer' : 'which reads';
   const end = `${on} "select pg_terminate_backend(${blocker.pid})"`;
   return [
-    `replay waits for session ${blocker.pid} (${blocker.user ?? 'unknown'}), ${what}, for ${age(blocker.since)}, so that a failover would take longer; ${end} ends it`,
+    `replay waits for session ${blocker.pid} (${blocker.user ?? 'unknown'}), ${what}, for ${age(blocker.since)}, ${effect}; ${end} ends it`,
   ];
 }

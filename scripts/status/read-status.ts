@@ -17,6 +17,7 @@ import { readPressures } from './pressure.js';
 import { readProtectionView } from './protection.js';
 import { readCluster } from '../access/read.js';
 import { readFailovers } from './recent-failovers.js';
+import { withoutReportSettings } from './report-replicas.js';
 import { readSettingDifferences } from './setting-differences.js';
 import { poolerProblems, readExporters, readPoolers } from './sidecars.js';
 import { readSlots } from './slots.js';
@@ -129,7 +130,9 @@ async function readDetails(
       readPreloadProblems({ docker, sql }, view, ...asking),
     ),
     accessProblems: await read('accessProblems', async (...asking) => readAccessProblems(sql, view, ...asking)),
-    differences: await read('differences', async (...asking) => readSettingDifferences(sql, servers, ...asking)),
+    differences: await read('differences', async (...asking) =>
+      withoutReportSettings(view, await readSettingDifferences(sql, servers, ...asking)),
+    ),
     failovers: await read('failovers', async (...asking) => readFailovers({ docker, sql }, view, ...asking)),
     pendingSettings: await read('pendingSettings', async (deadline, onUnknown) =>
       readPendingSettings(sql, servers, { containers, deadline }, onUnknown),

@@ -11,6 +11,7 @@ import { sizeText } from './format.js';
 import { problemsOf } from './health.js';
 import { dockerFor } from './machine-advice.js';
 import { networkRemarks } from './network.js';
+import { reportReplicaRemarks } from './report-replicas.js';
 import { logicalSlotRemarks } from './slot-lines.js';
 import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
@@ -29,6 +30,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...networkRemarks(view),
     ...failoverRemarks(view),
     ...lagRemarks(view),
+    ...reportReplicaRemarks(view),
     ...pressureRemarks(view),
     ...storageRemarks(view),
     ...logicalSlotRemarks(view),

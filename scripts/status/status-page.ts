@@ -10,6 +10,7 @@ import { exporterLine, exportersIn, poolerLines } from './sidecars.js';
 import { preferenceLines } from './preferred-primary.js';
 import { protectionLines } from './protection.js';
 import { isNotableLag, remarksOf } from './remarks.js';
+import { reportReplicaLines } from './report-replicas.js';
 import { slotLines } from './slot-lines.js';
 import { followFactsOf, followText, sourceLine, standbyOf, type StandbyView } from './standby.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
@@ -211,6 +212,7 @@ function failoverLines(view: ClusterView, paint: Paint): string[] {
     ...reasons.slice(1).map((reason) => paint.notable(`- ${reason}`)),
     ...(unchecked === undefined ? [] : [paint.notable(`- ${unchecked}`)]),
     ...preferenceLines(view, paint),
+    ...reportReplicaLines(view),
   ];
 }
 

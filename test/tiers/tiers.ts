@@ -111,6 +111,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   hangs: { long: ['faults/hung-processes'] },
   hosts: { long: inside('hosts', 'encryption move operate restore-database returned rig roles upgrade') },
   'preferred-primary': { long: ['extension/server/preferred-primary', 'cluster/preferred-primary'] },
+  'report-replica': { long: ['extension/server/report-replica', 'cluster/report-replica'] },
   zones: { long: ['hosts/zones'] },
   sites: { long: inside('cluster/sites', 'delayed failovers interrupted') },
   'site-moves': { long: ['cluster/sites/move'] },

@@ -15,6 +15,7 @@ import { checkMachines } from '../machines/preflight.js';
 import { merged, type Findings } from '../../preflight/findings.js';
 import { findLostDependencies } from './lost-dependencies.js';
 import { findServerObstacles, type Obstacles, type Restart } from './obstacles.js';
+import { reportRefusals } from './report-refusals.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { hasNewBucket, trySettings } from './trial.js';
 import type { PlannedUpgrade } from '../../plan/upgrade.js';
@@ -97,7 +98,7 @@ async function checkSite(cluster: HookCluster, site: Site, isBuilt: boolean, { d
   }
 }
 
-/** Ports, memory and disk. These need no image. */
+/** Ports, memory, disk and report replicas. These need no image. */
 export async function checkHost(
   cluster: HookCluster,
   objects: ClusterObjects,
@@ -108,7 +109,8 @@ export async function checkHost(
     isNew ? findObstacles(cluster, docker, { sweepComes: true, deleted }) : findBusyPorts(cluster, docker),
     findShortages(cluster, cluster.server, docker),
   ]);
-  return merged({ refusals: [...conflicts, ...portsOfOtherServers(cluster, objects), ...shortages] });
+  const ofServers = [...portsOfOtherServers(cluster, objects), ...reportRefusals(cluster.nodes, objects.containers)];
+  return merged({ refusals: [...conflicts, ...ofServers, ...shortages] });
 }
 
 /** What depends on the data, and so can change between two deploys of the same code. */

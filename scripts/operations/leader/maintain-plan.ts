@@ -4,7 +4,7 @@ import { majority } from '../../../cluster/quorum.js';
 import { UserError } from '../../lib/errors.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, problemsOf, votersOf } from '../../status/health.js';
-import { primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { isReportReplica, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { wayToThree } from './three-servers.js';
 
 /** For the maintenance of all servers. The primary comes last, so that it moves once. @param done by id */
@@ -32,7 +32,9 @@ export function whyNeeded(view: ClusterView, node: NodeView): string | undefined
   }
   const others = voters.filter((id) => id !== node.id);
   const healthy = others.filter((id) => problemOf(view, id) === undefined);
-  const troubles = problemsOf(view).join('; ');
+  // writes go on whatever state a report replica is in
+  const nodes = view.nodes.filter(({ id }) => id === node.id || !isReportReplica(view, id));
+  const troubles = problemsOf({ ...view, nodes }).join('; ');
   const needed = majority(voters.length);
   if (healthy.length === 0)
     return `it is the last healthy server: ${troubles}; bring the others back first; ${unchanged}`;

@@ -6,7 +6,15 @@ import { whyNoPrimary } from '../../status/failover.js';
 import { sizeText } from '../../status/format.js';
 import { problemOf, quorumOf, votersOf } from '../../status/health.js';
 import { busyRemedy } from '../../status/unchecked.js';
-import { findNode, primaryOf, streamOf, whyBusy, type ClusterView, type NodeView } from '../../access/view.js';
+import {
+  findNode,
+  isReportReplica,
+  primaryOf,
+  streamOf,
+  whyBusy,
+  type ClusterView,
+  type NodeView,
+} from '../../access/view.js';
 import { wayToThree } from './three-servers.js';
 
 /** The maximum lag of a candidate in bytes; equals PGRAFT_MOST_TRANSFER_LAG of the extension. */
@@ -18,7 +26,7 @@ export interface SwitchoverPlan {
   readonly to: NodeView | undefined;
   /** The servers that can take over; only `to` if that was given. */
   readonly candidates: readonly NodeView[];
-  /** Every server but `from`. */
+  /** Every server but `from` and the report replicas. */
   readonly others: readonly NodeView[];
   /** So many voters are down that writes wait until `from` has restarted. */
   readonly needsOldPrimary: boolean;
@@ -63,8 +71,8 @@ export function planSwitchover(
   };
 }
 
-function serversExcept({ nodes }: ClusterView, { id }: NodeView): NodeView[] {
-  return nodes.filter((node) => node.id !== id);
+function serversExcept(view: ClusterView, { id }: NodeView): NodeView[] {
+  return view.nodes.filter((node) => node.id !== id && !isReportReplica(view, node.id));
 }
 
 function noPrimaryText(view: ClusterView): string {
@@ -96,7 +104,7 @@ function obstacleOf(view: ClusterView, from: NodeView, node: NodeView): string |
     const others = serversExcept(view, from).map(({ name }) => name);
     return `${node.container} is the primary already; choose one of ${others.join(', ')}`;
   }
-  const problem = problemOf(view, node.id);
+  const problem = isReportReplica(view, node.id) ? `${node.container} is a report replica` : problemOf(view, node.id);
   if (problem !== undefined) return `${problem}; so it cannot take over: ${otherChoice(view, from)}`;
   const lag = streamOf(from, node)?.flushLagBytes ?? 0;
   if (lag <= maximumLag) return undefined;

@@ -28,7 +28,7 @@ export function membersFromLeader(view: ClusterView): number[] | undefined {
 }
 
 /**
- * Makes `node` a streaming voter.
+ * Makes `node` a streaming voter, or a report replica.
  *
  * @throws UserError naming the server and the cause; the cluster keeps running, and the next deploy resumes here
  */
@@ -43,8 +43,10 @@ export async function addMember(node: NodeSpec, { docker, sql, clock, report, lo
     const has = async () => copied(await look());
     return waitUntil(`${container} to have a copy of the data`, has, { ...options, progress });
   });
-  await report.step(`${container} is a member that votes and streams`, async (progress) =>
-    waitUntil(`${container} to be a member`, async () => joined(await look()), { ...options, progress }),
+  await report.step(
+    `${container} is a member that ${node.reportReplica ? 'streams' : 'votes and streams'}`,
+    async (progress) =>
+      waitUntil(`${container} to be a member`, async () => joined(await look()), { ...options, progress }),
   );
 
   /** The leader makes a learner a voter without a second request. */
@@ -53,7 +55,7 @@ export async function addMember(node: NodeSpec, { docker, sql, clock, report, lo
     if (primary?.endpoint === undefined) return notYet('no server accepts writes');
     const member = view.members.find((one) => one.id === id);
     if (member === undefined) return ask(primary.endpoint);
-    if (!member.voter) return notYetIn(view, catchingUp(view, primary, id), [id]);
+    if (!member.voter && node.reportReplica !== true) return notYetIn(view, catchingUp(view, primary, id), [id]);
     const problem = problemOf(view, id);
     return problem === undefined ? found(true) : notYetIn(view, problem, [id]);
   }

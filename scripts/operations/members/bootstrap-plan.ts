@@ -1,6 +1,7 @@
 /** Decides the bootstrap's work from the state of every server. When in doubt, it stops. Pure. */
 import { commandName } from '../../../base/commands.mjs';
 import type { Machine } from '../../../cluster/hosts.js';
+import { withoutReportReplicas } from '../../../cluster/report-replicas.js';
 import type { NodeState } from '../../access/node-state.js';
 import { dockerFor } from '../../status/machine-advice.js';
 
@@ -8,6 +9,8 @@ export interface AnsweredNode {
   readonly id: number;
   readonly container: string;
   readonly state: NodeState;
+  /** It is added to the formed group. @default - it is one of those that form it */
+  readonly reportReplica?: true | undefined;
 }
 
 /** What this machine knows in addition to the servers' states. */
@@ -79,6 +82,8 @@ function planUnformed(nodes: readonly AnsweredNode[]): BootstrapPlan {
   }
   const [first, ...others] = nodes;
   if (first === undefined) return stop('no servers are declared; set nodes to 1 or more');
+  if (first.reportReplica === true)
+    return stop(`${first.container} creates the first data, so it must vote; take ${first.id} out of reportReplicas`);
   const copies = others.filter(({ state }) => state.data === 'present');
   if (first.state.data === 'none' && copies.length > 0) {
     return stop(
@@ -87,10 +92,10 @@ function planUnformed(nodes: readonly AnsweredNode[]): BootstrapPlan {
         `${commandName('destroy')}, then ${commandName('start')}`,
     );
   }
-  const empty = others.filter(({ state }) => state.data === 'none' && state.phase !== 'cloning');
+  const empty = withoutReportReplicas(others).filter(({ state }) => state.data === 'none' && state.phase !== 'cloning');
   return {
     kind: 'form',
-    configure: ids(nodes),
+    configure: ids(withoutReportReplicas(nodes)),
     initialize: first.state.data === 'none' && first.state.phase !== 'initializing',
     clone: ids(empty),
   };

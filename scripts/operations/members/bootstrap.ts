@@ -3,6 +3,7 @@
  *
  * It can be interrupted at any point and run again, because its work is derived from the servers' states.
  */
+import { withoutReportReplicas } from '../../../cluster/report-replicas.js';
 import { peerEndpoint, type ClusterTopology } from '../../../cluster/topology.js';
 import type { Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
@@ -101,13 +102,13 @@ export async function bootstrap(cluster: DeclaredCluster, tools: BootstrapTools)
 }
 
 async function answerOf(
-  { id, container }: DeclaredCluster['nodes'][number],
+  { id, container, reportReplica }: DeclaredCluster['nodes'][number],
   { docker, clock }: BootstrapTools,
   progress: (line: string) => void,
 ): Promise<AnsweredNode> {
   const fix = `a server that cannot be asked counts as having data, so nothing was initialised; ${seeLogs(container, docker)}`;
   const state = await waitForState(container, docker, { deadline: deadlines.answer, fix, clock, progress });
-  return { id, container, state };
+  return { id, container, state, reportReplica };
 }
 
 /** The state and the steps of one bootstrap. */
@@ -139,12 +140,12 @@ class Bootstrap {
       if (initialize) await runNodeCommand(first.container, ['initialize'], { docker });
       await this.#accepting(first.id, deadlines.firstData, progress);
     });
-    if (this.#cluster.nodes.length === 1) return;
+    const others = withoutReportReplicas(this.#cluster.nodes).filter(({ id }) => id !== first.id);
+    if (others.length === 0) return;
     await report.step(bootstrapTitles.others, async (progress) => {
       const { host, port } = peerEndpoint(first);
       const command = ['clone', host, String(port)];
       await Promise.all(clone.map(async (id) => runNodeCommand(this.#node(id).container, command, { docker })));
-      const others = this.#cluster.nodes.filter(({ id }) => id !== first.id);
       await Promise.all(others.map(async ({ id }) => this.#accepting(id, deadlines.copies, progress)));
     });
   }

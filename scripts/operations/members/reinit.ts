@@ -45,22 +45,25 @@ export async function reinit(
     };
     await waitUntil('the copy to begin', begun, { deadline: deadlines.begun, fix, clock, progress });
   });
-  await report.step(`${container} has the primary's data, streams and votes`, async (progress) => {
-    const look = openWatch(live, clock);
-    const isBack = async () => {
-      const view = await look();
-      if (view === undefined) throw new UserError(`no container of cluster ${live.prefix} is left`);
-      const problem = problemOf(view, id);
-      return problem === undefined ? found(true) : notYetIn(view, problem, [id]);
-    };
-    await waitUntil(`${container} to come back`, isBack, {
-      deadline: deadlines.copied,
-      every: 500,
-      fix,
-      clock,
-      progress,
-    });
-  });
+  await report.step(
+    `${container} has the primary's data${node.reportReplica ? ' and streams' : ', streams and votes'}`,
+    async (progress) => {
+      const look = openWatch(live, clock);
+      const isBack = async () => {
+        const view = await look();
+        if (view === undefined) throw new UserError(`no container of cluster ${live.prefix} is left`);
+        const problem = problemOf(view, id);
+        return problem === undefined ? found(true) : notYetIn(view, problem, [id]);
+      };
+      await waitUntil(`${container} to come back`, isBack, {
+        deadline: deadlines.copied,
+        every: 500,
+        fix,
+        clock,
+        progress,
+      });
+    },
+  );
   return node;
 }
 

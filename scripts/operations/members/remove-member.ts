@@ -9,7 +9,7 @@ import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { votersOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
 import { openWatch, readCluster } from '../../access/read.js';
-import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
+import { findNode, isReportReplica, primaryOf, type ClusterView } from '../../access/view.js';
 import { describeHolder, existing, type DepartureTools } from './departure-tools.js';
 import { isMember, whyLeavingIsDone } from './departure.js';
 import { findData } from '../backups/find-data.js';
@@ -45,7 +45,8 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
   }
   const first = existing(view, cluster.prefix);
   const declared = cluster.nodes.map((node) => node.id);
-  const voters = first.members.length > 0 ? votersOf(first) : (live.secrets?.members ?? []);
+  const remembered = (live.secrets?.members ?? []).filter((other) => !isReportReplica(first, other));
+  const voters = first.members.length > 0 ? votersOf(first) : remembered;
   const lost = voters.filter((voter) => isGivenUp(cluster.machines, voter));
   const guard = whyLostForGood(voters, lost) ?? majorityGuard(first, declared, cluster);
   if (guard !== undefined) throw new UserError(guard);

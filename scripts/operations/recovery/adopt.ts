@@ -17,6 +17,7 @@ import {
   rememberSettings,
 } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
+import { reportReplicasAmong, withoutReportReplicas } from '../../../cluster/report-replicas.js';
 import { findUnmanaged, listed } from '../../preflight/guards.js';
 import { projectDirectory, removePrivateFile, writePrivateFile } from '../../lib/paths.js';
 import { readProtection } from '../../access/protection.js';
@@ -103,7 +104,7 @@ export async function replaceState(
   // never remembered: another declared version is to be refused, not overridden
   const [postgresVersion = settings.postgresVersion] = containers.map(({ image }) => versionOfImage(image ?? ''));
   // the declared one may not exist yet; the state gets the applied one
-  const preferredPrimary = settings.preferredPrimary && containers[0]?.node;
+  const preferredPrimary = settings.preferredPrimary && withoutReportReplicas(containers)[0]?.node;
   const variables = variablesOf({
     ...actual,
     ...existingParts(found),
@@ -252,6 +253,7 @@ function differences(
     .sort((one, other) => one.localeCompare(other, 'en', { numeric: true }));
   const found = {
     nodes: hasHosts ? undefined : Math.max(...members, ...containers.map(({ node }) => node)),
+    reportReplicas: actualReportReplicas(containers, members, declared),
     postgresPort: postgres[0] ?? declared.postgresPort,
     raftPort: raft[0] ?? declared.raftPort,
     postgresRelease: releases.at(-1) ?? declared.postgresRelease,
@@ -267,6 +269,17 @@ function differences(
       value !== undefined && JSON.stringify(declared[key as keyof typeof found]) !== JSON.stringify(value),
   );
   return Object.fromEntries(other);
+}
+
+/** Undefined if they are the declared ones. A member without a container counts as what it is declared to be. */
+function actualReportReplicas(
+  containers: readonly Container[],
+  members: readonly number[],
+  { reportReplicas: declared = [] }: ClusterSettings,
+): number[] | undefined {
+  const absent = declared.filter((id) => members.includes(id) && !containers.some(({ node }) => node === id));
+  const actual = [...reportReplicasAmong(containers).map(({ node }) => node), ...absent].sort();
+  return actual.join() === [...new Set(declared)].sort().join() ? undefined : actual;
 }
 
 /** Leaves out a session port that is the default, so that equal settings compare as equal. */

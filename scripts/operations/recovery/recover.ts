@@ -14,7 +14,7 @@ import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';
 import { openWatch } from '../../access/read.js';
-import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
+import { findNode, isReportReplica, primaryOf, type ClusterView } from '../../access/view.js';
 import { runNodeCommand, sendSecrets } from '../node-commands.js';
 import { isIncomplete, type RecoverPlan, type Surveyed } from './recover-plan.js';
 
@@ -113,7 +113,7 @@ class Run {
   async #addOnce(id: number, chosen: Surveyed): Promise<ProbeResult<true>> {
     const view = await this.#view();
     const member = view.members.find((candidate) => candidate.id === id);
-    if (member?.voter === true) return found(true);
+    if (member !== undefined && (member.voter || isReportReplica(view, id))) return found(true);
     if (member !== undefined) return notYet(`it is a member, and does not vote yet`);
     const node = this.#node(id);
     const { sql } = this.live;

@@ -11,7 +11,7 @@ import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
 import { openWatch } from '../../access/read.js';
 import { sessionOptions } from '../../access/sql.js';
-import { leaderOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { isReportReplica, leaderOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { intactVoters, isAlone, type Leader, type Position, type Survey, type Surveyed } from './recover-plan.js';
 import { isUnanswered } from '../../access/docker-errors.js';
 
@@ -35,7 +35,7 @@ export async function survey(live: Live, first: ClusterView): Promise<Survey> {
   const { volumes } = await answeringObjects(live.prefix, live.docker);
   const servers = await Promise.all(first.nodes.map(async (node) => surveyOne(live, node, volumes)));
   const serving = await findServing(live, servers);
-  const remembered = live.secrets?.members ?? [];
+  const remembered = (live.secrets?.members ?? []).filter((id) => !isReportReplica(first, id));
   const votersIn = (view: ClusterView) =>
     view.members.length === 0 && remembered.length > 0 ? remembered : votersOf(view);
   const limit = timeToWait(servers, votersIn(first), serving ?? leaderIn(first));

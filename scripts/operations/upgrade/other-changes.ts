@@ -3,6 +3,7 @@ import { declarationHash } from '../../../cluster/declaration.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isActive } from '../../../cluster/hosts.js';
 import { oldestVersion, packageFor } from '../../../cluster/postgres-version.js';
+import { reportReplicasAmong } from '../../../cluster/report-replicas.js';
 import type { AppliedDeclaration } from '../reconcile/declaration.js';
 
 /** @param version of this program @returns what the declaration alone is refused for */
@@ -18,6 +19,9 @@ export function declarationRefusals(
   else if (cluster.machines?.every(isActive) === false) refusals.push(`a machine is leaving or lost; ${first}`);
   else if ((cluster.dropDatabases ?? []).length > 0 || besidesVersion(cluster) !== besidesVersion(applied.cluster))
     refusals.push(`it changes more than postgresVersion; ${first}`);
+  // the upgraded servers form a new group, in which each of them votes
+  for (const { container } of reportReplicasAmong(cluster.nodes))
+    refusals.push(`${container} is a report replica; remove it in a deploy before, and add it again afterwards`);
   if (cluster.backup === undefined && cluster.upgradeWithoutBackup !== true)
     refusals.push('the cluster has no backups; set backup in a deploy before, or set upgradeWithoutBackup');
   return refusals;

@@ -78,6 +78,8 @@ describe('PostgreSQL settings', () => {
       'jit',
       'log_line_prefix',
       'log_timezone',
+      'max_standby_archive_delay',
+      'max_standby_streaming_delay',
       'max_worker_processes',
       'recovery_init_sync_method',
       'reserved_connections',

@@ -31,6 +31,7 @@ export interface World {
   readonly placement?: Readonly<Record<string, string | undefined>>;
   readonly beginEmpty?: string;
   readonly logicalReplication?: boolean;
+  readonly reportReplicas?: readonly number[];
   readonly backup?: BackupSettings;
   /** A label of the volumes that no version of ours has: changing it replaces them. */
   readonly volumeLabel?: string;
@@ -292,6 +293,7 @@ function container(world: World, id: number): Attributes {
       `PGRAFT_POSTGRES_SETTINGS=${restart}`,
       `PGRAFT_PRELOAD_LIBRARIES=${world.preloadLibraries}`,
       ...(world.logicalReplication === true ? ['PGRAFT_LOGICAL_REPLICATION=on'] : []),
+      ...(world.reportReplicas?.includes(id) === true ? ['PGRAFT_IS_REPORT_REPLICA=yes'] : []),
     ],
     restart: 'unless-stopped',
     must_run: false,

@@ -24,6 +24,13 @@ function reason(plan: ReturnType<typeof planBootstrap>): string {
 }
 
 describe('planBootstrap, group not formed', () => {
+  it('gives a report replica no token and no first data', () => {
+    const withReplica = (id: number) =>
+      nodes({}, {}, {}).map((node) => (node.id === id ? { ...node, reportReplica: true as const } : node));
+    expect(planBootstrap(withReplica(2), nothing)).toMatchObject({ configure: [1, 3], clone: [3] });
+    expect(reason(planBootstrap(withReplica(1), nothing))).toContain('take 1 out of reportReplicas');
+  });
+
   it('initialises node 1 and copies it when no server has anything', () => {
     expect(planBootstrap(nodes({}, {}, {}), nothing)).toEqual({
       kind: 'form',
