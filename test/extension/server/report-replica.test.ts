@@ -1,7 +1,7 @@
 /** R44: three voters and a report replica. The tests build on each other. */
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { eventually } from '../../support/eventually.js';
-import { docker } from '../../support/node-container.js';
+import { docker, secrets } from '../../support/node-container.js';
 import { releasedImage } from '../../support/released-image.js';
 import { newPrimary, replayWaits } from './rules/terms.js';
 import { Server, ServerGroup, streams } from './server-group.js';
@@ -36,7 +36,8 @@ async function switchOver(to: Server): Promise<void> {
 
 beforeAll(async () => {
   group = await ServerGroup.create(['primary', 'replica1', 'replica2', 'replica3'], (_, { id }) =>
-    id === 4 ? ['--env', 'PGRAFT_IS_REPORT_REPLICA=yes'] : [],
+    // as with hosts, where a server that has heard no leader ends the sessions of applications (R32)
+    id === 4 ? ['--env', 'PGRAFT_IS_REPORT_REPLICA=yes', '--env', 'PGRAFT_CONFIRM_MEMBERSHIP=yes'] : [],
   );
   [primary, voters, replica] = [group.primary, group.servers.slice(0, 3), group.servers[3] as Server];
   const initial = voters.map(({ member }) => member).join(',');
@@ -46,6 +47,7 @@ beforeAll(async () => {
   await answers(primary, streams, 2, 60_000);
   await primary.shows({ writable: true }, 10_000);
   await primary.query('CREATE TABLE kept (id int PRIMARY KEY); CREATE TABLE sales AS SELECT 1 AS id');
+  await primary.query('GRANT SELECT ON sales TO app');
   replica.configure({ initial_cluster: group.initialCluster });
   await replica.reaches({ phase: 'running' }, 60_000);
 }, 180_000);
@@ -80,7 +82,8 @@ it('confirms no commit', async () => {
 
 it('keeps a query that blocks its replay through a switchover and a failover, and then catches up', async () => {
   const text = "SET application_name = 'report'; SELECT count(*), pg_sleep(170) FROM sales";
-  const ended = replica.query(text, [], undefined, 180_000).catch((error: unknown) => error);
+  const login = { user: 'app', password: secrets.application_password };
+  const ended = replica.query(text, [], login, 180_000).catch((error: unknown) => error);
   await answers(replica, `SELECT count(*) ${report} AND wait_event = 'PgSleep'`, 1);
   await primary.query('TRUNCATE sales');
   await replayWaits(replica, 'relation', 10_000);
