@@ -64,6 +64,10 @@ postgresql_conf() {
   limit_settings
   logical_settings
   report_settings
+  if is_following; then
+    follower_settings
+    return
+  fi
   printf '\n# written by the role worker: where to stream from, who confirms commits\n'
   setting include_if_exists "$role_conf_file"
 }

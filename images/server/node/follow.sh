@@ -183,6 +183,12 @@ add_follower_options() {
     -c archive_mode=off -c wal_keep_size=0 -c wal_recycle=off -c recovery_min_apply_delay=0)
 }
 
+# follower_settings: a reload wakes the replay for each segment, and would log an error for a file that differs from the options.
+follower_settings() {
+  setting archive_mode off
+  setting shared_preload_libraries "${PGRAFT_PRELOAD_LIBRARIES:-}"
+}
+
 start_follow_health() {
   [[ -z "$follow_health_pid" ]] || ! is_alive "$follow_health_pid" || return 0
   perl "$node_library/follow-health.pl" "${PGRAFT_HEALTH_ADDRESS:-0.0.0.0:8008}" "$node_library/pgraft-node" {volume_lock}<&- </dev/null &
