@@ -98,10 +98,10 @@ end_recovery() {
     start_quietly
   else
     is_data_in_history || fail "it has replayed WAL that a failover of its source has abandoned"
-    replay_to_end "$1"
+    replay_within_limits "$1"
     if ! is_alive "$postmaster_pid" && is_target_missed; then # no later commit was read, so all of pg_wal precedes that time
       time=- is_exhausted=yes
-      replay_to_end "$1"
+      replay_within_limits "$1"
     fi
   fi
   await_quiet_start
@@ -110,6 +110,16 @@ end_recovery() {
   expect_no_page_changed "$own" "$lsn"
   commit="$(sed -nE 's/.*last completed transaction was at log time (.*)/\1/p' "$restore_dir/log" | tail -n 1)"
   durable_write "$promotion_dir/ended" "$timeline $lsn ${commit:+$(date --date "$commit" +%s.%6N)}"$'\n'
+}
+
+# replay_within_limits <whole|partial>: the WAL may raise max_prepared_transactions and use it, which ends PostgreSQL.
+replay_within_limits() {
+  local limits=none
+  while [[ "$(limit_settings)" != "$limits" ]]; do
+    limits="$(limit_settings)"
+    replay_to_end "$1"
+    ! is_alive "$postmaster_pid" || return 0
+  done
 }
 
 # replay_to_end <whole|partial>: PostgreSQL replays all that it can get before it follows a request to promote.
