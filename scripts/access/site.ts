@@ -29,6 +29,11 @@ const promotionPlan = z.object({
 /** Where a server's recovery has ended. */
 const recoveryEnd = z.object({ id: z.int(), timeline: z.int(), lsn: z.string(), lastCommit: z.number().optional() });
 
+const donor = recoveryEnd.extend({
+  /** The voters with which its group is formed. */
+  founders: z.array(z.int()),
+});
+
 const promotion = z.object({
   id: z.string(),
   source: z.string(),
@@ -37,7 +42,9 @@ const promotion = z.object({
   /** From `accepted` on. */
   plan: promotionPlan.optional(),
   /** The server whose data the others continue. No server is writable before this is recorded. */
-  donor: recoveryEnd.optional(),
+  donor: donor.optional(),
+  /** From `done` on: the declared servers that are no founders, until they are members. */
+  latecomers: z.array(z.int()).optional(),
   /** The command has nothing left to do. */
   isFinished: z.boolean().optional(),
 });
@@ -62,6 +69,7 @@ export type Following = Readonly<z.infer<typeof following>>;
 export type Promotion = Readonly<z.infer<typeof promotion>>;
 export type PromotionPlan = Readonly<z.infer<typeof promotionPlan>>;
 export type RecoveryEnd = Readonly<z.infer<typeof recoveryEnd>>;
+export type Donor = Readonly<z.infer<typeof donor>>;
 export type Demotion = Readonly<z.infer<typeof demotion>>;
 
 export const siteRecord: RecordKind<Site> = { name: 'site', schema: site };

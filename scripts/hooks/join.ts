@@ -35,7 +35,7 @@ await main(async () => {
   const docker = openDocker();
   const path = secretsPath(prefix);
   const report = openReport();
-  if (await beginSite(cluster, docker)) {
+  if (await beginSite(cluster, docker, report)) {
     if (cluster.beginEmpty !== undefined) await carryMarkerOn(cluster, docker);
     await reconcileHook('join', report);
     recordMachines(cluster, { settled: true });

@@ -8,7 +8,7 @@ import { UnreachableError } from '../../access/docker-errors.js';
 import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
 import { refreshSecrets } from '../../access/recover-secrets.js';
-import type { PromotionPlan, RecoveryEnd } from '../../access/site.js';
+import type { Donor, PromotionPlan, RecoveryEnd } from '../../access/site.js';
 import { UserError } from '../../lib/errors.js';
 import { positionOf } from '../../lib/lsn.js';
 import type { Report } from '../../lib/report.js';
@@ -24,8 +24,8 @@ export interface Formation {
   readonly cluster: HookCluster;
   readonly plan: PromotionPlan;
   /** Of an interrupted run. */
-  readonly donor: RecoveryEnd | undefined;
-  readonly recordDonor: (donor: RecoveryEnd, plan: PromotionPlan) => Promise<void>;
+  readonly donor: Donor | undefined;
+  readonly recordDonor: (donor: Donor, plan: PromotionPlan) => Promise<void>;
   readonly allowPartial: boolean;
 }
 
@@ -33,7 +33,7 @@ export interface Formation {
 const deadlines = { state: 30_000, query: 2_000, writable: 120_000, cloned: 86_400_000 };
 
 /** Returns when a server accepts writes. @throws UserError; it can be repeated */
-export async function formGroup(formation: Formation, live: Live, report: Report): Promise<RecoveryEnd> {
+export async function formGroup(formation: Formation, live: Live, report: Report): Promise<Donor> {
   const { cluster } = formation;
   const { docker } = live;
   const { waiting, isDonorLost } = await findProgress(formation, docker);
@@ -44,18 +44,20 @@ export async function formGroup(formation: Formation, live: Live, report: Report
   );
   const ends = done.map(({ value }) => value);
   const answering = failed.filter(({ error }) => !(error instanceof UnreachableError));
-  // Each server joins once, so the group of a lost donor has no majority if these are one. Its key keeps it apart.
-  const beginsAgain = isDonorLost && done.length >= majority(cluster.nodes.length);
+  const beginsAgain = isDonorLost && canBeginAgain(ends, formation);
   const recorded = beginsAgain ? undefined : formation.donor;
   const plan = beginsAgain ? { ...formation.plan, ...newGroupSecrets() } : formation.plan;
-  const donor = recorded ?? chooseDonor(ends, plan);
-  const isMajority = recorded !== undefined || done.length + answering.length >= majority(cluster.nodes.length);
-  const giver = cluster.nodes.find(({ id }) => id === donor?.id);
-  if (donor === undefined || giver === undefined || !isMajority)
+  // a group elects its lowest voter first, so a silent server must be none
+  const founderIds = recorded?.founders ?? [...done, ...answering].map(({ id }) => id);
+  const founders = cluster.nodes.filter(({ id }) => founderIds.includes(id));
+  const furthest = recorded ?? chooseDonor(ends, plan);
+  const giver = founders.find(({ id }) => id === furthest?.id);
+  if (furthest === undefined || giver === undefined || founders.length < majority(cluster.nodes.length))
     throw new UserError(
       `the servers have not ended their recovery${plan.limit === undefined ? '' : ` at ${plan.limit}`}: ${causesOf(failed) || 'their WAL ends before that'}`,
     );
-  const others = [...done, ...answering].filter(({ id }) => id !== donor.id);
+  const donor = { ...furthest, founders: founderIds };
+  const others = [...done, ...answering].filter(({ id }) => id !== donor.id && founderIds.includes(id));
   const isLevel = ({ id }: Server) => ends.some((end) => end.id === id && comparePositions(end, donor) === 0);
   for (const { container, id } of others.filter((one) => !isLevel(one)))
     report.note(
@@ -67,14 +69,29 @@ export async function formGroup(formation: Formation, live: Live, report: Report
     await formation.recordDonor(donor, plan);
     const seed = await runStep(giver.container, ['promotion', 'seed', plan.kind], docker);
     const { host, port } = peerEndpoint(giver);
-    const group = [plan.raftKey, plan.formationToken, initialClusterOf(cluster.nodes)];
+    const group = [plan.raftKey, plan.formationToken, initialClusterOf(founders)];
     const wayOf = (server: Server) =>
       server.id === donor.id ? 'own' : isLevel(server) ? `seed ${seed}` : `clone ${host} ${port}`;
     const joined = await onEach(joining, async (server) => join(server.container, [...group, wayOf(server)], docker));
     if (joined.failed.length > 0) report.note(`warning: ${causesOf(joined.failed)}`);
   }
-  await awaitWrites(live, others.every(isLevel) && recorded === undefined ? deadlines.writable : deadlines.cloned);
+  const fix = `the first primary is ${founders[0]?.container ?? ''}, so that must run; ${commandName('status')} tells what is missing`;
+  await awaitWrites(live, { deadline: others.every(isLevel) ? deadlines.writable : deadlines.cloned, fix });
   return donor;
+}
+
+/**
+ * Whether another group may replace that of a lost donor. A server joins only one, and their keys keep them apart. Pure.
+ *
+ * @param waiting the servers that have joined none
+ */
+export function canBeginAgain(
+  waiting: readonly Pick<Server, 'id'>[],
+  { cluster, donor }: Pick<Formation, 'donor'> & { readonly cluster: { readonly nodes: readonly unknown[] } },
+): boolean {
+  const founders = donor?.founders ?? [];
+  const mayHaveJoined = founders.filter((id) => !waiting.some((one) => one.id === id));
+  return waiting.length >= majority(cluster.nodes.length) && mayHaveJoined.length < majority(founders.length);
 }
 
 export function newGroupSecrets(): Pick<PromotionPlan, 'raftKey' | 'formationToken'> {
@@ -112,7 +129,7 @@ async function join(container: string, lines: readonly string[], docker: Docker)
 }
 
 /** It gets no formation token, because the group has formed (R4). */
-export async function joinLater(container: string, { prefix, nodes }: HookCluster, { docker }: Live): Promise<void> {
+export async function joinLater(container: string, { prefix, nodes }: HookCluster, docker: Docker): Promise<void> {
   const key = (await refreshSecrets(docker, prefix))?.raft_key;
   if (key === undefined)
     throw new UserError(`no server of ${prefix} gives its secrets; start them, then run this again`);
@@ -120,7 +137,10 @@ export async function joinLater(container: string, { prefix, nodes }: HookCluste
 }
 
 /** By SQL only, because a docker command would take CPU time from the start. */
-async function awaitWrites({ prefix, docker, sql, clock }: Live, deadline: number): Promise<void> {
+async function awaitWrites(
+  { prefix, docker, sql, clock }: Live,
+  wait: { deadline: number; fix: string },
+): Promise<void> {
   const { containers } = await answeringObjects(prefix, docker);
   const endpoints = containers.flatMap(({ postgres }) => postgres ?? []);
   const text = 'select writable and synchronous_in_force as writes from pgraft_get_cluster_status()';
@@ -131,6 +151,5 @@ async function awaitWrites({ prefix, docker, sql, clock }: Live, deadline: numbe
     const writes = answers.some((answer) => answer.status === 'fulfilled' && answer.value?.[0]?.['writes'] === true);
     return writes ? found(true) : notYet('the new Raft group has no primary yet');
   };
-  const fix = `${commandName('status')} tells what is missing`;
-  await waitUntil('a server to accept writes', probe, { deadline, every: 100, fix, clock });
+  await waitUntil('a server to accept writes', probe, { ...wait, every: 100, clock });
 }

@@ -1,5 +1,6 @@
 /** The command `promote`: the order of a promotion's steps, and of its undoing (safety.md R46). */
 import { commandName } from '../../../base/commands.mjs';
+import { withoutReportReplicas } from '../../../cluster/report-replicas.js';
 import { delaySeconds } from '../../../cluster/settings/standby.js';
 import { answeringObjects } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
@@ -35,7 +36,7 @@ const stateDeadline = 30_000;
 export async function promote(live: Live, request: PromoteRequest, report: Report): Promise<ClusterView> {
   const { prefix, docker } = live;
   const { applied, following, promotion: earlier } = await readTarget(live);
-  const { cluster } = applied;
+  const cluster = votersOf(applied);
   const conclude = async (begun: Promotion, ask?: AskSource) => {
     const done = following === undefined ? begun : await takeOver(begun, { applied, following, request }, live, report);
     if (done.plan?.kind === 'forced') report.note(forcedText(prefix, done));
@@ -64,6 +65,11 @@ export async function promote(live: Live, request: PromoteRequest, report: Repor
   if (promotion.plan?.kind === 'forced' || promotion.stage === 'confirmed')
     await writeSite(prefix, docker, { promotion: { ...promotion, isFinished: true } });
   return view;
+}
+
+/** Every founder of a group gets a vote, so a report replica joins afterwards, like a server that has missed the promotion. */
+function votersOf({ cluster }: AppliedDeclaration): AppliedDeclaration['cluster'] {
+  return { ...cluster, nodes: withoutReportReplicas(cluster.nodes) };
 }
 
 function noStandby(prefix: string): UserError {
@@ -103,7 +109,11 @@ async function takeOver(begun: Promotion, parts: TakeOver, live: Live, report: R
       await record(begun);
       const recordDonor: Formation['recordDonor'] = async (one, now) => record({ ...begun, plan: now, donor: one });
       const { allowPartial } = request;
-      return formGroup({ cluster: applied.cluster, plan, donor: begun.donor, recordDonor, allowPartial }, live, report);
+      return formGroup(
+        { cluster: votersOf(applied), plan, donor: begun.donor, recordDonor, allowPartial },
+        live,
+        report,
+      );
     })
     .catch((error: unknown) => {
       if (!isRefusal(error)) throw error;
@@ -115,7 +125,8 @@ async function takeOver(begun: Promotion, parts: TakeOver, live: Live, report: R
   await changeArchives({ prefix, docker }, () => {
     closeArchives(prefix);
   });
-  const done = { ...begun, donor, stage: 'done' } as const;
+  const latecomers = applied.cluster.nodes.map(({ id }) => id).filter((id) => !donor.founders.includes(id));
+  const done = { ...begun, donor, latecomers, stage: 'done' } as const;
   await writeSite(prefix, docker, { promotion: done });
   return done;
 }

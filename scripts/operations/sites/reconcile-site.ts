@@ -3,8 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { Docker } from '../../access/docker.js';
-import { askState } from '../../access/node-state.js';
-import { isPassive, readSite, writeSite } from '../../access/site.js';
+import { isPassive, readSite, readSiteIfKnown, writeSite, type Site } from '../../access/site.js';
 import { systemClock } from '../../lib/clock.js';
 import type { Report } from '../../lib/report.js';
 import type { RollingUpdateLock } from '../../lib/rolling-update-lock.js';
@@ -18,15 +17,21 @@ import { pendingSource } from './rules.js';
 const deadlines = { answer: 60_000, replaced: 3_600_000, lock: 9 * 3_600_000 };
 
 /** For Join, in place of the bootstrap. @returns whether the cluster is passive from now on */
-export async function beginSite(cluster: HookCluster, docker: Docker): Promise<boolean> {
+export async function beginSite(cluster: HookCluster, docker: Docker, report: Report): Promise<boolean> {
   const { prefix, standbyOf, nodes } = cluster;
+  if (standbyOf !== undefined) await Promise.all(nodes.map(async ({ container }) => awaitAnswer(container, docker)));
+  const site = await (standbyOf === undefined ? readSiteIfKnown : readSite)(prefix, docker);
+  // the bootstrap would wait for such a server to stream
+  if (isPromoted(site)) await (await import('./latecomers.js')).endFollowing(cluster, docker, report);
   if (standbyOf === undefined) return false;
-  await Promise.all(nodes.map(async ({ container }) => awaitAnswer(container, docker)));
-  const site = await readSite(prefix, docker);
   const archive = await pendingSource(cluster, site, docker);
   if (archive === undefined) return isPassive(site);
   await writeSite(prefix, docker, { following: { source: standbyOf.cluster, archive, copy: randomUUID() } });
   return true;
+}
+
+function isPromoted(site: Site): boolean {
+  return !isPassive(site) && site.promotion?.donor !== undefined;
 }
 
 async function awaitAnswer(container: string, docker: Docker) {
@@ -38,8 +43,8 @@ async function awaitAnswer(container: string, docker: Docker) {
 export async function reconcileSite(run: Run): Promise<void> {
   const { cluster, catalog, site = {}, docker, report } = run;
   const { standbyOf } = cluster;
-  const { following, promotion } = site;
-  if (following === undefined && promotion?.donor !== undefined) await admitLatecomers(run);
+  const { following } = site;
+  if (isPromoted(site)) await (await import('./latecomers.js')).admitLatecomers(run);
   if (following === undefined || standbyOf === undefined) return;
   const [{ followSource }, { sourceStore }] = await Promise.all([
     import('./followers.js'),
@@ -55,18 +60,6 @@ export async function reconcileSite(run: Run): Promise<void> {
     : following.archive;
   await writeSite(cluster.prefix, docker, { ...site, following: { ...following, archive } });
   await followSource(standby, { ...following, archive }, { catalog }, run);
-}
-
-/** A server that has missed the promotion still follows the former source. */
-async function admitLatecomers({ cluster, docker, report, withLive }: Run): Promise<void> {
-  for (const { container } of cluster.nodes) {
-    const answer = await askState(docker, container, deadlines.answer);
-    if (!answer.asked || answer.state.follow === undefined) continue;
-    const { joinLater } = await import('./form-group.js');
-    await report.step(`${container} has missed the promotion, and copies the primary's data`, async () =>
-      withLive(async (live) => joinLater(container, cluster, live)),
-    );
-  }
 }
 
 interface Replaced {
