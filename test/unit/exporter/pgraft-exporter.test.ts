@@ -42,7 +42,8 @@ beforeEach(async () => {
 afterEach(async () => {
   running.kill('SIGTERM');
   await ended;
-  rmSync(root, { recursive: true });
+  // a program that was just started may still write there
+  rmSync(root, { recursive: true, maxRetries: 5 });
 });
 
 describe('the exporter', () => {
