@@ -113,7 +113,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'preferred-primary': { long: ['extension/server/preferred-primary', 'cluster/preferred-primary'] },
   'report-replica': { long: ['extension/server/report-replica', 'cluster/report-replica'] },
   zones: { long: ['hosts/zones'] },
-  sites: { long: inside('cluster/sites', 'delayed failovers interrupted') },
+  sites: { long: [...inside('cluster/sites', 'delayed failovers interrupted'), 'hosts/promotion'] },
   'site-moves': { long: ['cluster/sites/move'] },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },

@@ -9,6 +9,13 @@ const certificate = (life: number, left: number) => ({
   certificate_expiry_timestamp_seconds: `${left * day}x130`,
 });
 
+const standbyCluster = (lag: number, following = 1) => ({
+  writable: '0x130',
+  standby_cluster_following: `${following}x130`,
+  standby_cluster_lag_seconds: `${lag}x130`,
+  standby_cluster_delay_seconds: '3600x130',
+});
+
 /** Clusters: the metrics of each of two servers, one value a minute, and how often which alert fires after two hours. */
 const cases: Readonly<Record<string, readonly [Readonly<Record<string, string>>, Readonly<Record<string, number>>]>> = {
   'a disk with 11 % left': [disk('11000x130'), {}],
@@ -24,9 +31,13 @@ const cases: Readonly<Record<string, readonly [Readonly<Record<string, string>>,
   '90 days, when ACME renews them': [certificate(90, 29), {}],
   '90 days with 22 left': [certificate(90, 22), { CertificateExpires: 1 }],
   'an expired certificate': [certificate(90, -1), { CertificateExpires: 1 }],
+  'a cluster without a primary': [{ writable: '0x130' }, { NoWrites: 1 }],
+  'a standby cluster that lags by its delay': [standbyCluster(3_660), {}],
+  'one that lags by ten minutes more': [standbyCluster(4_200), { StandbyClusterLags: 2 }],
+  'one that gets no WAL': [standbyCluster(0, 0), { StandbyClusterNotFollowing: 2 }],
 };
 
-describe('the alerts of the disk, the transaction age and the certificate, evaluated by Prometheus,', () => {
+describe('the alerts of gauges, evaluated by Prometheus,', () => {
   it('fire when there is something to do, and not before', async () => {
     const clusters = Object.entries(cases);
     const series = clusters.flatMap(([cluster, [metrics]]) =>

@@ -76,7 +76,8 @@ export function monitoring(shared: () => ClusterProject): void {
 
     it('has every metric that the alerts and the dashboard ask for, some of them since that failover', async () => {
       const running = names.filter((name) => name !== killed);
-      const asked = namesAskedFor(expressions().join('\n'));
+      // test/cluster/sites/failovers.test.ts has those of a standby cluster
+      const asked = namesAskedFor(expressions().join('\n')).filter((name) => !name.includes('_standby_cluster_'));
       expect(asked.length).toBeGreaterThan(20);
       const missing = async () => {
         const printed = await Promise.all([

@@ -1,4 +1,4 @@
-/** A delayed copy undoes a mistake, and the old site comes back only as Dangerous. With TLS and poolers. The tests follow each other. */
+/** A delayed copy undoes a mistake, and the old site comes back only as Dangerous. With TLS, poolers and a report replica. The tests follow each other. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
@@ -17,7 +17,12 @@ const authorityOf = (site: SiteName) =>
 beforeAll(async () => {
   sites = await TwoSites.open({ nodes: 1, tls: true });
   const port = await sites.app.takePorts();
-  west = { ...sites.standby('west', { delay: '1h' }), nodes: 3, pooler: { port, sessionPort: port + 2 } };
+  west = {
+    ...sites.standby('west', { delay: '1h' }),
+    nodes: 3,
+    reportReplicas: [3],
+    pooler: { port, sessionPort: port + 2 },
+  };
   await sites.mustDeploy('east', { postgresSettings: { max_prepared_transactions: 5 } });
   await sites.mustDeploy('west', west);
 });
@@ -63,6 +68,7 @@ it('is promoted to just before a database and a table were dropped, and has both
     ),
   ).toBe('-1|t');
   await sites.sql('west', "commit prepared 'open'");
+  expect(await sites.must('west', 'status')).toContain(`Report replica: ${sites.server('west', 'replica2')}`);
   await sites.must('west', 'verify');
 });
 

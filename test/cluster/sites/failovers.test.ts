@@ -2,6 +2,8 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { byDepth } from '../../support/depth.js';
 import { eventually } from '../../support/eventually.js';
+import { namesAskedFor, namesPrinted } from '../../support/metric-names.js';
+import { expressions } from '../../support/monitoring-files.js';
 import { docker } from '../../support/shell.js';
 import { checksumsIn } from '../disaster/site.js';
 import { TwoSites } from './two-sites.js';
@@ -38,9 +40,12 @@ async function abandonCommit(isArchived: boolean): Promise<void> {
     ${psql} -c 'set synchronous_commit = local' -c "insert into notes (text) values ('abandoned')"
     ${isArchived ? 'pgbackrest --stanza=pgraft check' : ''}`;
   await docker('exec', primary, 'bash', '-ec', script);
-  await docker('pause', primary);
+  // a failover before that would let a server that had not fetched it follow
+  const servers = await sites.servers('east');
+  await docker('pause', ...servers);
   if (isArchived) await sites.awaitAnswer('west', "select count(*) from notes where text = 'abandoned'", '1');
   await docker('kill', primary);
+  await docker('unpause', ...servers.filter((server) => server !== primary));
   await sites.must('east', 'start');
   expect(await sites.sql('east', rows)).not.toContain('abandoned');
 }
@@ -72,6 +77,8 @@ it('follows each failover unless abandoned WAL was archived, and is then restore
   }
   await expectFollowed('after');
   expect(await metrics()).toMatch(/\npgraft_standby_cluster_following 1\n[^]*\npgraft_standby_cluster_lag_seconds 0/);
+  const asked = namesAskedFor(expressions().join('\n')).filter((name) => name.includes('_standby_cluster_'));
+  expect(namesPrinted(await metrics())).toEqual(expect.arrayContaining(asked));
 });
 
 it('follows a primary that is stopped, and a limit that the source raises', async () => {
