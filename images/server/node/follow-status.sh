@@ -83,16 +83,20 @@ gauge() {
 }
 
 # poll_source: has the fetcher read the archive now, and prints the status. With `survey` on standard input it also looks
-# for a newer archive.
+# for a newer archive. A store that hangs is an obstacle like any other, because a forced promotion can do without it.
 poll_source() {
-  local poke until
+  local poke began obstacle
   poke="$(cat) $EPOCHREALTIME"
   atomic_write "$follow_work_dir/poke" "$poke"
   clock
-  until=$((now + 60000))
+  began="$now"
   while postgresql_runs && [[ "$(read_line "$follow_work_dir/polled")" != "$poke" ]]; do
     clock
-    ((now < until)) || fail "the archive was not read within 60 s; see the log"
+    if ((now - began > 10000)); then
+      obstacle="$(read_line "$follow_work_dir/obstacle")"
+      [[ -z "$obstacle" ]] || break
+      ((now - began < 60000)) || atomic_write "$follow_work_dir/obstacle" 'the archive was not read within 60 s'
+    fi
     tick 0.02
   done
   print_follow_status

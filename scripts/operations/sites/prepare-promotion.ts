@@ -5,6 +5,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { majority } from '../../../cluster/quorum.js';
 import type { Docker } from '../../access/docker.js';
 import { UnreachableError } from '../../access/docker-errors.js';
+import type { FollowFacts } from '../../access/follow-facts.js';
 import { asSuperuser } from '../../access/sql.js';
 import { writeSite, type Following, type Promotion, type PromotionPlan } from '../../access/site.js';
 import { systemClock } from '../../lib/clock.js';
@@ -110,7 +111,10 @@ export async function prepareForced(target: Target, { time, allowPartial }: Forc
   // the replay to a time finds out whether it needs such a segment
   const isTolerated = (problem: string) => allowPartial || (time !== undefined && problem.startsWith('WAL segment'));
   const servers = await findServing(target, majority(cluster.nodes.length), isTolerated);
-  await inheritOrWarn(target, servers);
+  // a store that hangs would hold the promotion up for minutes
+  if (servers.every(({ value }) => value.problem?.startsWith('the archive ')))
+    warnOfSecrets(target, 'the store cannot be read');
+  else await inheritOrWarn(target, servers);
   if (time === undefined) {
     await endDelay(servers, target);
     await report.step('the servers replay the archive', async (progress) =>
@@ -141,7 +145,7 @@ async function findServing(
   { cluster, docker }: Target,
   needed: number,
   isTolerated: (problem: string) => boolean,
-): Promise<Server[]> {
+): Promise<(Server & { readonly value: FollowFacts })[]> {
   const { done, failed } = await onEach(cluster.nodes, async ({ container }) =>
     askFollower(container, 'survey', docker),
   );
@@ -174,10 +178,12 @@ async function inheritSecrets(target: Target, nodes: readonly Server[]): Promise
 async function inheritOrWarn(target: Target, nodes: readonly Server[]): Promise<void> {
   await inheritSecrets(target, nodes).catch((error: unknown) => {
     if (!isRefusal(error)) throw error;
-    target.report.note(
-      `warning: later passwords or a later CA of cluster ${target.following.source} may be missing: ${error.message}`,
-    );
+    warnOfSecrets(target, error.message);
   });
+}
+
+function warnOfSecrets({ following, report }: Target, cause: string): void {
+  report.note(`warning: later passwords or a later CA of cluster ${following.source} may be missing: ${cause}`);
 }
 
 /** The record and the declaration stay, so `start` brings the delay back. */
