@@ -99,8 +99,22 @@ export async function putBeside(
 ): Promise<void> {
   const lines = [...files].map(([name, text]) => `file ${name}=${Buffer.from(text).toString('base64')}`);
   const input = [...storeLines(archive), ...lines].join('\n');
-  const { ok, problem } = await docker.exec(container, shell(putting, archive.name), { input, deadline });
-  if (!ok) throw new UserError(`${container}: ${problem.replace(/^.*pgraft-node: /, '')}`);
+  await runInServer(container, shell(putting, archive.name), { input, deadline }, docker);
+}
+
+/** @returns its output @throws UserError */
+async function runInServer(
+  container: string,
+  command: readonly string[],
+  options: { readonly input: string; readonly deadline: number },
+  docker: Docker,
+): Promise<string> {
+  const { ok, stdout, problem, timedOut } = await docker.exec(container, command, options);
+  if (ok) return stdout;
+  // that problem quotes the whole script
+  if (timedOut === true)
+    throw new UserError(`${container}: the backup store has not answered within ${options.deadline / 1000} s`);
+  throw new UserError(`${container}: ${problem.replace(/^.*pgraft-node: /, '')}`);
 }
 
 /** For putBeside(): the mark that keeps a restore from reviving a demoted cluster. Without a target it is lifted. */
@@ -115,9 +129,7 @@ export async function readDemotion(
 ): Promise<string | undefined> {
   const reading = `\n  [[ -z "$(in_store repo-ls --filter="^$1[.]demoted$" || echo unknown)" ]] || in_store repo-get "$1.demoted"`;
   const options = { input: storeLines(archive).join('\n'), deadline: 20_000 };
-  const { ok, stdout, problem } = await docker.exec(container, shell(reading, archive.name), options);
-  if (!ok) throw new UserError(`${container}: ${problem.replace(/^.*pgraft-node: /, '')}`);
-  return stdout.trim() || undefined;
+  return (await runInServer(container, shell(reading, archive.name), options, docker)).trim() || undefined;
 }
 
 /** Reads each store once. @param asker the cluster that reads. @default - that of the archives */
