@@ -26,11 +26,11 @@ beforeAll(async () => {
   rig = await openRig(1);
   const backup = await openStore(rig);
   await rig.host(1).load(ensureImage());
-  old = await Operator.open(rig, { backup }, { at: rig.host(1), env: storeKeys });
+  // the operator of the new cluster is elsewhere, and has to reach its engine and its ports
+  old = await Operator.open(rig, { backup, bindAddress: rig.host(1).address }, { at: rig.host(1), env: storeKeys });
   const hosts = [await rig.addHost(), await rig.addHost(), await rig.addHost()];
   await closePorts(hosts);
   const settings = { backup, hosts: hostsSetting(hosts), standbyOf: { cluster: old.prefix } };
-  // its user sits at the old machine too
   const env = { ...storeKeys, DOCKER_HOST: rig.host(1).socket };
   next = await Operator.open(rig, { ...settings, prefix: `${old.prefix}-b` }, { env });
   await old.must('start');
@@ -46,7 +46,10 @@ it('has every row and the same password on the three machines, and the old one a
   const ask = async (text: string) => psql((command) => rig.host(1).inNetwork(command), oldUrl, text);
   expect(await ask(`create table orders as select generate_series(1, ${rows}) as id`)).toMatchObject({ status: 0 });
   await old.must('backup');
-  const block = blockIn('guide/sites.md', 'From one machine to three');
+  const block = blockIn('guide/sites.md', 'From one machine to three').replace(
+    'npm start',
+    'node scripts/run.mjs start',
+  );
   const [follow = '', promote = ''] = block.replaceAll('../old', `'${old.project.directory}'`).split(/^(?=.*promote)/m);
   await next.type(follow);
   expect(await next.must('status')).toContain(`a standby of cluster ${old.prefix}`);

@@ -55,9 +55,11 @@ it('is promoted to just before a database and a table were dropped, and has both
 
   const tooEarly = await sites.command('west', 'promote', '--force', '--to', '1 hour ago');
   expect([tooEarly.status, tooEarly.output]).toEqual([1, expect.stringContaining('the data is past that time')]);
-  expect(await sites.must('west', 'promote', '--force', '--to', moment)).toMatch(
-    /The last commit[^]*may still accept writes/,
-  );
+  // the copy does not declare the limit that the prepared transaction needs
+  const { output } = await sites.command('west', 'promote', '--force', '--to', moment);
+  expect(output).toMatch(/The last commit[^]*may still accept writes[^]*is promoted, but .*has prepared transactions/);
+  await sites.sql('west', "commit prepared 'open'");
+  await sites.must('west', 'start');
   expect(
     await ask(await sites.url('west', '--driver', 'node-postgres', '--pooler'), 'select count(*) from orders'),
   ).toBe('1001');
@@ -67,7 +69,6 @@ it('is promoted to just before a database and a table were dropped, and has both
       "select datconnlimit, pg_database_size(oid) > 1e6 from pg_database where datname = 'ledger'",
     ),
   ).toBe('-1|t');
-  await sites.sql('west', "commit prepared 'open'");
   expect(await sites.must('west', 'status')).toContain(`Report replica: ${sites.server('west', 'replica2')}`);
   await sites.must('west', 'verify');
 });

@@ -116,7 +116,7 @@ export class TwoSites {
       writeFileSync(group, String(pid));
     };
     const { status, output } = await this.app.command(args, this.prefix(site), { env, started });
-    expect(status, `${pattern}: ${output}`).toBe(137);
+    expect(status, `${pattern}: ${output}`).toBe(128);
     const locks = async () => docker('ps', '--quiet', '--filter', `name=${this.app.prefix}.*lock`);
     await eventually('the locks of the killed command to end', locks, (ids) => ids === '', 60_000);
   }
