@@ -35,7 +35,7 @@ async function store(archives: readonly LineArchive[], ...sealedNames: string[])
   const sealed = await Promise.all(
     sealedNames.map(async (name) => ({ name, text: await seal(archive(name), recipients) })),
   );
-  read.mockResolvedValue({ archives, sealed });
+  read.mockResolvedValue({ archives, sealed, demoted: new Map() });
 }
 
 async function select(options: Partial<SelectOptions> = {}) {
