@@ -74,10 +74,9 @@ export async function run(): Promise<number> {
     await copyTls(live.prefix, live.docker);
     await prepareBackupsForRecovery(plan, cluster, { docker: live.docker, report });
     const secrets = await borrowSecrets(live.docker, live.prefix, { ...ofCommand, withVerifiers: false });
-    const settle = async () => {
-      await settlePasswords(live, plan.chosen.container, report);
-      await shareSettings(plan.chosen.container, plan.others, { docker: live.docker, report });
-    };
+    // before an emptied server starts, because a library may read its settings only then
+    await shareSettings(plan.chosen.container, plan.others, { docker: live.docker, report });
+    const settle = async () => settlePasswords(live, plan.chosen.container, report);
     const recovered = await recover(plan, cluster, { ...live, secrets }, report, settle);
     await settleCertificates(live, report);
     await restorePreference(live, recovered, report);
