@@ -81,7 +81,9 @@ function newRunner(props = '') {
   ];
   for (const directory of [home, programs]) mkdirSync(directory);
   const program = (name: string, line: string) => {
-    writeFileSync(join(programs, name), `#!/bin/sh\necho ${name} >>'${calls}'\n${line}\n`, { mode: 0o755 });
+    writeFileSync(join(programs, name), `#!/bin/sh\n[ "$1" = -G ] || echo ${name} >>'${calls}'\n${line}\n`, {
+      mode: 0o755,
+    });
   };
   // ssh itself would read the real user's directory, whatever HOME says
   program('ssh', `exec '${ssh}' -F '${home}/.ssh/config' "$@"`);
@@ -118,7 +120,7 @@ function newRunner(props = '') {
       return ended;
     },
     comment: () => readFileSync(join(folder, 'plan.md'), 'utf8'),
-    /** Which of ssh and docker were started. */
+    /** Which of ssh and docker were started, apart from `ssh -G`, which only reads the configuration. */
     called: () => (existsSync(calls) ? readFileSync(calls, 'utf8') : ''),
   };
 }
