@@ -39,17 +39,21 @@ export async function follow(live: Live, request: FollowRequest, report: Report)
   const { following } = site;
   const source = cluster.standbyOf.cluster;
   expectChangeable(cluster, site, request);
+  const allow = async (why: string) =>
+    expectAllowed(cluster, { why, isFollowing: following !== undefined }, request, live);
   const promotedAt = site.demotion?.target === source ? site.demotion.promotedAt : undefined;
   if (following === undefined && promotedAt === undefined)
-    await expectAllowed(cluster, 'which has not taken over from it by a planned promotion', request, live);
+    await allow('which has not taken over from it by a planned promotion');
   const present = following?.source === source ? following.archive : undefined;
-  const { archive, demotedFor } = await report.step(`the archive of cluster ${source} can be read`, async () =>
+  const { archive, demotedFor, stored } = await report.step(`the archive of cluster ${source} can be read`, async () =>
     findSourceArchive(cluster, { present, name: request.archive }),
   );
   if (demotedFor !== undefined && (demotedFor !== prefix || following === undefined))
     throw movedError(source, demotedFor);
   if (promotedAt !== undefined && existedAt(archive.name, new Date(promotedAt)))
-    await expectAllowed(cluster, `whose archive ${archive.name} is older than its promotion`, request, live);
+    await allow(`whose archive ${archive.name} is older than its promotion`);
+  if (present !== undefined && !stored.includes(present.name))
+    await allow(`whose store has lost archive ${present.name}`);
   await docker.objects(prefix).then(({ containers }) => {
     const down = cluster.nodes.filter(({ id }) => containers.find(({ node }) => node === id)?.status !== 'running');
     if (down.length > 0)
@@ -88,11 +92,16 @@ function unaccepted(promotion: Promotion | undefined): Promotion | undefined {
 }
 
 /** @param why says of the source why it may lack commits @throws DangerousError */
-async function expectAllowed(cluster: Standby, why: string, request: FollowRequest, live: Live): Promise<void> {
+async function expectAllowed(
+  cluster: Standby,
+  { why, isFollowing }: { readonly why: string; readonly isFollowing: boolean },
+  request: FollowRequest,
+  live: Live,
+): Promise<void> {
   const { prefix, standbyOf, protectData } = cluster;
   const danger =
     `Dangerous: this replaces all data of cluster ${prefix} with that of cluster ${standbyOf.cluster}, ${why}. ` +
-    `Cluster ${prefix} may still accept writes, and may hold commits that the copy lacks`;
+    `Cluster ${prefix} ${isFollowing ? '' : 'may still accept writes, and '}may hold commits that the copy lacks`;
   if (protectData || (await readProtection(prefix, live.docker)).held.length > 0)
     throw new DangerousError(`${danger}. protectData refuses that; deploy it as false first`);
   if (!request.allowDangerous)

@@ -31,6 +31,8 @@ export interface SourceArchive {
   readonly archive: Archive;
   /** The cluster in whose favour its own was demoted. */
   readonly demotedFor: string | undefined;
+  /** The names of all archives of the source in that store. */
+  readonly stored: readonly string[];
 }
 
 /** The image must be built. @throws UserError when there is none, its key is not known, or the cluster cannot read it */
@@ -52,7 +54,7 @@ export async function findSourceArchive(cluster: Standby, { present, name }: Cho
   const archive = { name: chosen, encryption: key.encryption, s3 };
   expectLibraries(cluster, key);
   await expectBackup(cluster, archive);
-  return { archive, demotedFor: content.demoted.get(chosen) };
+  return { archive, demotedFor: content.demoted.get(chosen), stored: content.archives.map((one) => one.name) };
 }
 
 /** The source is demoted for this cluster, which may have been promoted before it lost its volumes. @throws UserError */
