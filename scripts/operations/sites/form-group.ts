@@ -75,7 +75,7 @@ export async function formGroup(formation: Formation, live: Live, report: Report
     const joined = await onEach(joining, async (server) => join(server.container, [...group, wayOf(server)], docker));
     if (joined.failed.length > 0) report.note(`warning: ${causesOf(joined.failed)}`);
   }
-  const fix = `the first primary is ${founders[0]?.container ?? ''}, so that must run; ${commandName('status')} tells what is missing`;
+  const fix = `the first primary is ${founders[0]?.container ?? ''}, so that must run, or ${commandName('recover')} if it is lost for good; ${commandName('status')} tells what is missing`;
   await awaitWrites(live, { deadline: others.every(isLevel) ? deadlines.writable : deadlines.cloned, fix });
   return donor;
 }

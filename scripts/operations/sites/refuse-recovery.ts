@@ -1,11 +1,16 @@
 /** Keeps `recover` from making a standby cluster or a demoted one writable (safety.md R46). Read-only. */
 import { commandName } from '../../../base/commands.mjs';
+import { answeringObjects } from '../../access/docker.js';
+import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
 import { readSiteIfKnown } from '../../access/site.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { askArchives } from '../backups/archive-record.js';
 import { readDemotion } from '../backups/store-files.js';
+
+/** Milliseconds. */
+const stateDeadline = 30_000;
 
 function refusal(prefix: string, state: string): UserError {
   return new UserError(
@@ -14,10 +19,22 @@ function refusal(prefix: string, state: string): UserError {
 }
 
 /** @throws UserError */
-export async function refusePassiveSite({ prefix, docker }: Live): Promise<void> {
-  const { following, demotion } = await readSiteIfKnown(prefix, docker);
-  if (following !== undefined) throw refusal(prefix, `a standby of cluster ${following.source}`);
+export async function refusePassiveSite(live: Live): Promise<void> {
+  const { prefix, docker } = live;
+  const { following, promotion, demotion } = await readSiteIfKnown(prefix, docker);
+  // such a group has no primary if its first server is lost
+  const hasFormed = promotion?.stage === 'accepted' && promotion.donor !== undefined && (await haveAllJoined(live));
+  if (following !== undefined && !hasFormed) throw refusal(prefix, `a standby of cluster ${following.source}`);
   if (demotion !== undefined) throw refusal(prefix, `demoted in favour of cluster ${demotion.target}`);
+}
+
+/** Those that still follow could form a second group. */
+async function haveAllJoined({ prefix, docker }: Live): Promise<boolean> {
+  const { containers } = await answeringObjects(prefix, docker);
+  const answers = await Promise.all(
+    containers.map(async ({ container }) => askState(docker, container, stateDeadline)),
+  );
+  return answers.every((answer) => answer.asked && answer.state.follow === undefined);
 }
 
 /** A server that was silent at the demotion has neither the mark nor the record, but its archive has a mark. @throws UserError */
