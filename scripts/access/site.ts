@@ -54,6 +54,8 @@ const demotion = z.object({
   id: z.string(),
   target: z.string(),
   voters: z.array(z.int()),
+  /** The server whose WAL is archived, and up to where. It is recorded before the archive gets any. */
+  end: z.object({ id: z.int(), term: z.int(), lsn: z.string() }).optional(),
   /** Set once the target is known to accept writes: its `acceptedAt`. Its later archives have all of this cluster's commits. */
   promotedAt: z.number().optional(),
 });

@@ -1,6 +1,5 @@
 /** The source's side of a planned promotion (safety.md R46). Each step can be interrupted and repeated. */
 import { commandName } from '../../../base/commands.mjs';
-import { majority } from '../../../cluster/quorum.js';
 import { containerName } from '../../../cluster/topology.js';
 import { answeringObjects } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
@@ -10,7 +9,6 @@ import { readSite, writeSite, type Demotion } from '../../access/site.js';
 import { primaryOf, type ClusterView } from '../../access/view.js';
 import { awaitPrimary } from '../../catalog/session.js';
 import { messageOf, UserError } from '../../lib/errors.js';
-import { positionOf } from '../../lib/lsn.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { Archive } from '../../state/archives.js';
@@ -20,12 +18,18 @@ import { archiveNow } from '../backups/make-backup.js';
 import { demotionFile, putBeside } from '../backups/store-files.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { settle } from '../deploy/settle.js';
-import { readPosition } from '../recovery/survey.js';
+import { endOf, isBeyond, newestOf } from './end-of-wal.js';
 import { causesOf, onEach, runStep } from './node-steps.js';
 
 export interface WalPosition {
   readonly timeline: number;
   readonly lsn: string;
+}
+
+/** The end of the source's WAL. */
+export interface Demoted extends WalPosition {
+  /** False if the demotion is of another promotion. */
+  readonly isOwn: boolean;
 }
 
 /** The promotion that a request is about. */
@@ -57,7 +61,7 @@ export class Source {
   async check(asker: Asker): Promise<boolean> {
     const { live } = this;
     const view = await readExistingCluster(live);
-    const isBegun = (await this.#ownDemotion(asker)) !== undefined;
+    const isBegun = (await this.#demotionFor(asker)) !== undefined;
     const problems = isBegun ? [] : problemsOfMembers(view);
     if (problems.length > 0) throw new UserError(`cluster ${live.prefix} is not healthy: ${problems.join('; ')}`);
     const archive = await this.#archive();
@@ -95,12 +99,12 @@ export class Source {
   }
 
   /** Call check() first. @param from what every server of the target has @returns the end of its WAL, which is archived */
-  async demote({ asker, from }: { readonly asker: Asker; readonly from: WalPosition }): Promise<WalPosition> {
+  async demote({ asker, from }: { readonly asker: Asker; readonly from: WalPosition }): Promise<Demoted> {
     const { prefix, docker } = this.live;
     if (this.#before === undefined) throw new Error('the demotion was not checked');
     const { view, archive } = this.#before;
     const { id, target } = asker;
-    const demotion = (await this.#ownDemotion(asker)) ?? { id, target, voters: votersOf(view) };
+    const demotion = (await this.#demotionFor(asker)) ?? { id, target, voters: votersOf(view) };
     await writeSite(prefix, docker, { demotion });
     // the standbys first, so that none is promoted
     const isPrimary = (server: Server) => server.id === primaryOf(view)?.id;
@@ -110,17 +114,19 @@ export class Source {
       stop,
     );
     const primary = await onEach(view.nodes.filter(isPrimary), stop);
-    const newest = newestOf([...primary.done, ...standbys.done], demotion);
-    if (newest === undefined)
+    const last = endOf([...primary.done, ...standbys.done], demotion);
+    if (last === undefined)
       throw new UserError(
         `no majority of cluster ${prefix} has stopped with all its data (${causesOf([...primary.failed, ...standbys.failed]) || 'servers have lost theirs'})`,
       );
-    const { container, lsn } = newest;
+    const { container, ...end } = last;
+    const { lsn } = end;
+    await writeSite(prefix, docker, { demotion: { ...demotion, end } });
     const [timeline] = await Promise.all([
       runStep(container, ['demotion', 'archive', String(from.timeline), from.lsn, lsn], docker),
       putBeside(archive, demotionFile(archive, target), { container, docker }),
     ]);
-    return { timeline: Number(timeline), lsn };
+    return { timeline: Number(timeline), lsn, isOwn: demotion.id === id };
   }
 
   /** The target accepts writes. A server that was silent at the demotion gets its mark now, if it answers. */
@@ -139,7 +145,8 @@ export class Source {
   async lift(asker: Asker): Promise<boolean> {
     const { live, report } = this;
     const { prefix, docker, clock } = live;
-    const demotion = await this.#ownDemotion(asker);
+    const demotion = await this.#demotionFor(asker);
+    if (demotion !== undefined && demotion.id !== asker.id) throw anotherPromotion(prefix, demotion);
     if (demotion !== undefined) await this.#unmark(demotion);
     const view = await report.step(`cluster ${prefix} accepts writes`, async (progress) =>
       settle(openWatch(live, clock), clock, progress),
@@ -167,6 +174,11 @@ export class Source {
     // Its WAL is archived. If the others elected without it, the standby cluster would have to be restored again.
     const newest = newestOf(positions.done, demotion);
     if (newest !== undefined) {
+      if (isBeyond(newest, demotion.end))
+        this.report.note(
+          `warning: ${newest.container} has more WAL than the demotion has archived, so the archive may have a gap. Run ` +
+            `${commandName('backup')} for cluster ${prefix}, then ${commandName('follow', '--again')} for cluster ${demotion.target}`,
+        );
       await lift(newest);
       const runs = async () => {
         const answer = await askState(docker, newest.container, deadlines.start);
@@ -182,17 +194,18 @@ export class Source {
     await writeSite(prefix, docker, {});
   }
 
-  /** @throws UserError if the cluster follows another, or is demoted for another promotion */
-  async #ownDemotion({ id }: Asker): Promise<Demotion | undefined> {
+  /**
+   * It has another id if the target has lost its data since. That one may have accepted writes, so its demotion is only completed.
+   *
+   * @throws UserError if the cluster follows another, or is demoted for another target
+   */
+  async #demotionFor({ target }: Asker): Promise<Demotion | undefined> {
     const { prefix, docker } = this.live;
     const { following, demotion } = await readSite(prefix, docker);
     if (following !== undefined)
       throw new UserError(`cluster ${prefix} is a standby itself, of cluster ${following.source}`);
-    if (demotion === undefined || demotion.id === id) return demotion;
-    throw new UserError(
-      `cluster ${prefix} is demoted by another promotion, of cluster ${demotion.target}, which alone can finish or undo it. ` +
-        `If that cluster was lost before it accepted a write, ${commandName('promote', '--force')} loses nothing`,
-    );
+    if (demotion === undefined || demotion.target === target) return demotion;
+    throw anotherPromotion(prefix, demotion);
   }
 
   async #archive(): Promise<Archive> {
@@ -205,20 +218,9 @@ export class Source {
   }
 }
 
-/**
- * The server with every acknowledged commit: any majority of the voters has one (R1, R6). Pure.
- *
- * @param servers with the output of `pgraft-node position`
- * @returns undefined unless a majority has whole data
- */
-export function newestOf(
-  servers: readonly (Server & { readonly value: string })[],
-  { voters }: Pick<Demotion, 'voters'>,
-): (Server & { readonly lsn: string }) | undefined {
-  const whole = servers.flatMap(({ id, container, value }) => {
-    const position = readPosition(value);
-    return position?.data === 'whole' && position.lsn !== '' ? [{ id, container, ...position }] : [];
-  });
-  if (whole.filter(({ id }) => voters.includes(id)).length < majority(voters.length)) return undefined;
-  return whole.toSorted((one, other) => other.term - one.term || positionOf(other.lsn) - positionOf(one.lsn))[0];
+function anotherPromotion(prefix: string, { target }: Demotion): UserError {
+  return new UserError(
+    `cluster ${prefix} is demoted by another promotion, of cluster ${target}, which alone can finish or undo it. ` +
+      `If that cluster is lost, deploy it again, and run ${commandName('promote')} for it`,
+  );
 }

@@ -13,7 +13,7 @@ import { isRefusal, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
 import { askFollower, catchUp, comparePositions } from './catch-up.js';
-import type { Asker } from './demotion.js';
+import type { Asker, WalPosition } from './demotion.js';
 import { sendSource } from './followers.js';
 import { newGroupSecrets } from './form-group.js';
 import { inheritAuthority, inheritPasswords, readStoredSecrets } from './inherit-secrets.js';
@@ -66,27 +66,17 @@ export async function preparePlanned(target: Target, ask: AskSource): Promise<Pr
   const id = promotion?.stage === 'asked' ? promotion.id : randomUUID();
   const asker = askerOf(target, id);
   const isBegun = await report.step(`cluster ${following.source} can be demoted`, async () => ask('check', asker));
-  // a demoted source must not wait for a server that has failed since
+  // A demoted source must not wait for a server that has failed since, nor for an archive that only its demotion completes.
   const servers = await findServing(
     target,
     isBegun ? majority(cluster.nodes.length) : cluster.nodes.length,
-    () => false,
+    () => isBegun,
   );
   await (isBegun ? inheritOrWarn : inheritSecrets)(target, servers);
   await endDelay(servers, target);
-  const from = await report.step(`the servers catch up with cluster ${following.source}`, async (progress) => {
-    for (let round = 1; ; round += 1) {
-      if (!isBegun) await ask('flush');
-      const began = systemClock.now();
-      const positions = await Promise.all(
-        servers.map(async ({ container }) => catchUp(container, { progress }, docker)),
-      );
-      await Promise.all(servers.map(async ({ container }) => makeRestartpoint(container, docker)));
-      const [least] = positions.sort(comparePositions);
-      const isQuick = isBegun || round === mostRounds || systemClock.now() - began < quickCatchUp;
-      if (least !== undefined && isQuick) return least;
-    }
-  });
+  const from = isBegun
+    ? leastOf(servers.map(({ value: { timeline = 0, replayed = '0/0' } }) => ({ timeline, lsn: replayed })))
+    : await catchUpWithSource(servers, target, ask);
   await writeSite(cluster.prefix, docker, { following, promotion: { id, source: following.source, stage: 'asked' } });
   try {
     const end = await report.step(`cluster ${following.source} is demoted`, async () => ask('demote', { asker, from }));
@@ -96,13 +86,37 @@ export async function preparePlanned(target: Target, ask: AskSource): Promise<Pr
       );
       if (done.length < majority(cluster.nodes.length)) throw new UserError(causesOf(failed));
     });
-    return accepted(id, following, { kind: 'planned', limit: end.lsn });
+    if (end.isOwn) return accepted(id, following, { kind: 'planned', limit: end.lsn });
   } catch (error) {
     if (!isRefusal(error)) throw error;
     throw new UserError(
       `${error.message}\nNeither cluster may accept writes now. ${commandName('promote')} goes on, and ${commandName('promote', '--undo')} returns to cluster ${following.source}`,
     );
   }
+  throw new UserError(
+    `cluster ${following.source} is demoted by an earlier promotion of cluster ${cluster.prefix}, which has all of its WAL now. ` +
+      `If that promotion's servers were lost before they accepted a write, ${commandName('promote', '--force')} loses nothing`,
+  );
+}
+
+/** @returns what each of them has */
+async function catchUpWithSource(servers: readonly Server[], target: Target, ask: AskSource): Promise<WalPosition> {
+  const { following, docker, report } = target;
+  return report.step(`the servers catch up with cluster ${following.source}`, async (progress) => {
+    for (let round = 1; ; round += 1) {
+      await ask('flush');
+      const began = systemClock.now();
+      const positions = await Promise.all(
+        servers.map(async ({ container }) => catchUp(container, { progress }, docker)),
+      );
+      await Promise.all(servers.map(async ({ container }) => makeRestartpoint(container, docker)));
+      if (round === mostRounds || systemClock.now() - began < quickCatchUp) return leastOf(positions);
+    }
+  });
+}
+
+function leastOf(positions: readonly WalPosition[]): WalPosition {
+  return positions.reduce((one, other) => (comparePositions(other, one) < 0 ? other : one));
 }
 
 /** @returns the promotion to record */

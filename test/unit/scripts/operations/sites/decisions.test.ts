@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import type { Following, Promotion, Site } from '../../../../../scripts/access/site.js';
-import { newestOf } from '../../../../../scripts/operations/sites/demotion.js';
+import { endOf, newestOf } from '../../../../../scripts/operations/sites/end-of-wal.js';
 import { canBeginAgain, chooseDonor } from '../../../../../scripts/operations/sites/form-group.js';
 import { forcedText } from '../../../../../scripts/operations/sites/promote.js';
 import { siteRefusal } from '../../../../../scripts/operations/sites/rules.js';
@@ -52,6 +52,19 @@ describe("the end of a demoted cluster's WAL", () => {
   it('is that of the newest term, not the longest', () => {
     const servers = [server(1, 4, '1/0'), server(2, 5, '0/F000'), server(3, 5, '0/10000')];
     expect(newestOf(servers, three)).toMatchObject({ id: 3, lsn: '0/10000' });
+  });
+
+  it('does not grow when a server returns, because the archive may have a shorter copy of its segment', () => {
+    const [primary, first, second] = [server(1, 5, '0/900'), server(2, 5, '0/800'), server(3, 5, '0/700')];
+    const demotion = { ...three, end: { id: 2, term: 5, lsn: '0/800' } };
+    expect(endOf([primary, first, second], demotion)).toMatchObject({ id: 2, lsn: '0/800' });
+    expect(endOf([primary, second], demotion)).toMatchObject({ id: 1, lsn: '0/800' });
+    expect(endOf([server(1, 6, '0/900'), first], demotion)).toMatchObject({ id: 2, lsn: '0/800' });
+  });
+
+  it('is that of the others when its server has failed since', () => {
+    const demotion = { ...three, end: { id: 1, term: 5, lsn: '0/900' } };
+    expect(endOf([server(2, 5, '0/800'), server(3, 5, '0/700')], demotion)).toMatchObject({ id: 2, lsn: '0/800' });
   });
 
   it('is not known without a majority of voters with whole data', () => {

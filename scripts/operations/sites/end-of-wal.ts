@@ -1,0 +1,48 @@
+/** Where the WAL of a demoted cluster ends (safety.md R46). Pure. */
+import { majority } from '../../../cluster/quorum.js';
+import type { Demotion } from '../../access/site.js';
+import { positionOf } from '../../lib/lsn.js';
+import { readPosition } from '../recovery/survey.js';
+
+interface Stopped {
+  readonly id: number;
+  readonly container: string;
+  /** The output of `pgraft-node position`. */
+  readonly value: string;
+}
+
+type End = NonNullable<Demotion['end']> & { readonly container: string };
+
+function wholeOf(servers: readonly Stopped[]): End[] {
+  return servers.flatMap(({ id, container, value }) => {
+    const { data, term = 0, lsn = '' } = readPosition(value) ?? {};
+    return data === 'whole' && lsn !== '' ? [{ id, container, term, lsn }] : [];
+  });
+}
+
+/**
+ * The server with every acknowledged commit: any majority of the voters has one (R1, R6).
+ *
+ * @returns undefined unless a majority has whole data
+ */
+export function newestOf(servers: readonly Stopped[], { voters }: Pick<Demotion, 'voters'>): End | undefined {
+  const whole = wholeOf(servers);
+  if (whole.filter(({ id }) => voters.includes(id)).length < majority(voters.length)) return undefined;
+  return whole.toSorted((one, other) => other.term - one.term || positionOf(other.lsn) - positionOf(one.lsn))[0];
+}
+
+/**
+ * The server that archives, and how far. The archive takes no second copy of a segment, so a later run asks for no more than an
+ * earlier one. What a server has beyond the newest of a majority was never acknowledged.
+ */
+export function endOf(servers: readonly Stopped[], demotion: Pick<Demotion, 'voters' | 'end'>): End | undefined {
+  const { end } = demotion;
+  const newest = newestOf(servers, demotion);
+  if (newest === undefined || end === undefined) return newest;
+  const giver = wholeOf(servers).find(({ id }) => id === end.id) ?? newest;
+  return isBeyond(giver, end) ? { ...giver, lsn: end.lsn } : giver;
+}
+
+export function isBeyond({ term, lsn }: End, end: Demotion['end']): boolean {
+  return end?.term === term && positionOf(lsn) > positionOf(end.lsn);
+}
