@@ -75,6 +75,19 @@ export class S3Store {
     return (await Promise.all([deploying, eventually(`the network of ${prefix}`, joins, Boolean, 300_000)]))[0];
   }
 
+  /** Deletes files of the bucket. The store restarts, because it caches their names. */
+  async remove(names: readonly string[]): Promise<void> {
+    const starts = async () => (await run('docker', ['logs', this.name])).output.split(serving).length;
+    const before = await starts();
+    for (const name of names) rmSync(join(this.bucket, name), { recursive: true });
+    await docker('restart', '--time=0', this.name);
+    await eventually('the store to listen', starts, (count) => count > before, 30_000);
+  }
+
+  async join(prefix: string): Promise<void> {
+    await docker('network', 'connect', '--alias', host, `${prefix}-network`, this.name);
+  }
+
   /** Docker removes no network that is in use. */
   async leave(prefix: string): Promise<void> {
     await run('docker', ['network', 'disconnect', `${prefix}-network`, this.name]);

@@ -114,6 +114,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'report-replica': { long: ['extension/server/report-replica', 'cluster/report-replica'] },
   zones: { long: ['hosts/zones'] },
   sites: { long: [...inside('cluster/sites', 'delayed failovers interrupted'), 'hosts/promotion'] },
+  'site-faults': { long: ['cluster/sites/second-faults'] },
   'site-moves': { long: ['cluster/sites/move'] },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },
