@@ -56,7 +56,7 @@ function legacyReason({ phase, message }: AnsweredState): NodeState['reason'] {
  *
  * @throws UserError only when Docker itself does not answer
  */
-export async function askState(docker: Docker, container: string, deadline: number): Promise<NodeAnswer> {
+export async function askState(docker: Docker, container: string, deadline = 30_000): Promise<NodeAnswer> {
   const outcome = await docker.exec(container, ['pgraft-node', 'state'], { deadline });
   if (!outcome.ok) return { asked: false, problem: outcome.problem };
   return readState(outcome.stdout);

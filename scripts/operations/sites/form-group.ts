@@ -12,8 +12,8 @@ import type { Donor, PromotionPlan, RecoveryEnd } from '../../access/site.js';
 import { UserError } from '../../lib/errors.js';
 import { positionOf } from '../../lib/lsn.js';
 import type { Report } from '../../lib/report.js';
-import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { generateRaftKey, randomPassword } from '../../state/secrets.js';
+import { awaitWrites } from '../leader/await-writes.js';
 import { initialClusterOf } from '../node-commands.js';
 import { comparePositions } from './catch-up.js';
 import { causesOf, onEach, runStep } from './node-steps.js';
@@ -30,7 +30,7 @@ export interface Formation {
 }
 
 /** Milliseconds. */
-const deadlines = { state: 30_000, query: 2_000, writable: 120_000, cloned: 86_400_000 };
+const deadlines = { writable: 120_000, cloned: 86_400_000 };
 
 /** Returns when a server accepts writes. @throws UserError; it can be repeated */
 export async function formGroup(formation: Formation, live: Live, report: Report): Promise<Donor> {
@@ -76,7 +76,10 @@ export async function formGroup(formation: Formation, live: Live, report: Report
     if (joined.failed.length > 0) report.note(`warning: ${causesOf(joined.failed)}`);
   }
   const fix = `the first primary is ${founders[0]?.container ?? ''}, so that must run, or ${commandName('recover')} if it is lost for good; ${commandName('status')} tells what is missing`;
-  await awaitWrites(live, { deadline: others.every(isLevel) ? deadlines.writable : deadlines.cloned, fix });
+  const { containers } = await answeringObjects(live.prefix, docker);
+  const endpoints = containers.flatMap(({ postgres }) => postgres ?? []);
+  const deadline = others.every(isLevel) ? deadlines.writable : deadlines.cloned;
+  await awaitWrites('a server', endpoints, live, { deadline, every: 100, fix });
   return donor;
 }
 
@@ -101,7 +104,7 @@ export function newGroupSecrets(): Pick<PromotionPlan, 'raftKey' | 'formationTok
 /** Of an interrupted run. @returns the servers that have not joined yet */
 async function findProgress({ cluster: { nodes }, donor }: Formation, docker: Docker) {
   if (donor === undefined) return { waiting: nodes, isDonorLost: false };
-  const { done } = await onEach(nodes, async ({ container }) => askState(docker, container, deadlines.state));
+  const { done } = await onEach(nodes, async ({ container }) => askState(docker, container));
   return {
     waiting: nodes.filter(({ id }) =>
       done.some(({ value, ...one }) => one.id === id && value.asked && value.state.follow !== undefined),
@@ -134,22 +137,4 @@ export async function joinLater(container: string, { prefix, nodes }: HookCluste
   if (key === undefined)
     throw new UserError(`no server of ${prefix} gives its secrets; start them, then run this again`);
   await join(container, [key, 'none', initialClusterOf(nodes), 'later'], docker);
-}
-
-/** By SQL only, because a docker command would take CPU time from the start. */
-async function awaitWrites(
-  { prefix, docker, sql, clock }: Live,
-  wait: { deadline: number; fix: string },
-): Promise<void> {
-  const { containers } = await answeringObjects(prefix, docker);
-  const endpoints = containers.flatMap(({ postgres }) => postgres ?? []);
-  const text = 'select writable and synchronous_in_force as writes from pgraft_get_cluster_status()';
-  const probe = async () => {
-    const answers = await Promise.allSettled(
-      endpoints.map(async (endpoint) => sql?.query(endpoint, text, { deadline: deadlines.query })),
-    );
-    const writes = answers.some((answer) => answer.status === 'fulfilled' && answer.value?.[0]?.['writes'] === true);
-    return writes ? found(true) : notYet('the new Raft group has no primary yet');
-  };
-  await waitUntil('a server to accept writes', probe, { ...wait, every: 100, clock });
 }

@@ -30,8 +30,6 @@ export interface PromoteRequest extends Forced {
   readonly place: SourcePlace;
 }
 
-const stateDeadline = 30_000;
-
 /** Call it under the cluster's lock. @returns the status, which is healthy @throws UserError */
 export async function promote(live: Live, request: PromoteRequest, report: Report): Promise<ClusterView> {
   const { prefix, docker } = live;
@@ -201,7 +199,7 @@ export async function undoPromotion(live: Live, place: SourcePlace): Promise<str
   // one that is silent may have the only record of an acceptance
   await docker.objects(prefix);
   for (const { container } of nodes) {
-    const answer = await askState(docker, container, stateDeadline);
+    const answer = await askState(docker, container);
     if (!answer.asked)
       throw new UserError(
         `nothing was undone: every server of cluster ${prefix} has to answer, and ${container} does not: ${answer.problem}`,

@@ -9,9 +9,6 @@ import type { Report } from '../../lib/report.js';
 import { askArchives } from '../backups/archive-record.js';
 import { readDemotion } from '../backups/store-files.js';
 
-/** Milliseconds. */
-const stateDeadline = 30_000;
-
 function refusal(prefix: string, state: string): UserError {
   return new UserError(
     `nothing was changed: cluster ${prefix} is ${state}, and only ${commandName('promote')} changes that`,
@@ -31,9 +28,7 @@ export async function refusePassiveSite(live: Live): Promise<void> {
 /** Those that still follow could form a second group. */
 async function haveAllJoined({ prefix, docker }: Live): Promise<boolean> {
   const { containers } = await answeringObjects(prefix, docker);
-  const answers = await Promise.all(
-    containers.map(async ({ container }) => askState(docker, container, stateDeadline)),
-  );
+  const answers = await Promise.all(containers.map(async ({ container }) => askState(docker, container)));
   return answers.every((answer) => answer.asked && answer.state.follow === undefined);
 }
 

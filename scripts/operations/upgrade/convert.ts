@@ -13,9 +13,9 @@ import { queryOf } from '../../catalog/session.js';
 import { within } from '../../lib/clock.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { generateRaftKey, randomPassword } from '../../state/secrets.js';
 import { withClientsHeld } from '../clients/hold-clients.js';
+import { awaitWrites } from '../leader/await-writes.js';
 import { initialClusterOf } from '../node-commands.js';
 import { maxPauseOf } from './pause.js';
 import { UpgradeSession } from './session.js';
@@ -30,7 +30,7 @@ interface Sessions {
 }
 
 /** Milliseconds. */
-const deadlines = { prepare: 600_000, checkpoint: 600_000, query: 2_000, writable: 60_000 };
+const deadlines = { prepare: 600_000, checkpoint: 600_000, writable: 60_000 };
 /** The pause is given up at this multiple of the longest that may be expected. */
 const overrun = 2;
 const wayOn = `fix that and deploy again, or set postgresVersion back to ${oldestVersion}`;
@@ -70,7 +70,9 @@ export async function convertCluster(cluster: Cluster, live: Live, report: Repor
       closeAll();
       await recover(messageOf(error), live, report);
     });
-    await awaitWrites(live, endpoint);
+    const fix = `the data has PostgreSQL ${newestVersion}; ${commandName('status')} tells what is missing, then deploy again`;
+    const wait = { deadline: deadlines.writable, every: 50, longestPause: 100, fix };
+    await awaitWrites(`PostgreSQL ${newestVersion}`, [endpoint], live, wait);
   };
   try {
     await report.step(`the servers are prepared for PostgreSQL ${newestVersion}`, async () => {
@@ -148,16 +150,4 @@ async function recover(cause: string, live: Live, report: Report): Promise<void>
       `the upgrade is undone, and the cluster keeps PostgreSQL ${oldestVersion} with all its data: ${cause}; ${wayOn}`,
     );
   report.note(`warning: the upgrade was committed before this failure: ${cause}`);
-}
-
-/** By SQL only, because a docker command would take CPU time from the start. */
-async function awaitWrites({ sql, clock }: Live, endpoint: Endpoint): Promise<void> {
-  const text = 'select writable and synchronous_in_force as writes from pgraft_get_cluster_status()';
-  const probe = async () => {
-    const rows = await sql?.query(endpoint, text, { deadline: deadlines.query });
-    return rows?.[0]?.['writes'] === true ? found(true) : notYet('the new Raft group has no primary yet');
-  };
-  const fix = `the data has PostgreSQL ${newestVersion}; ${commandName('status')} tells what is missing, then deploy again`;
-  const waiting = { deadline: deadlines.writable, every: 50, longestPause: 100, fix, clock };
-  await waitUntil(`PostgreSQL ${newestVersion} to accept writes`, probe, waiting);
 }
