@@ -70,8 +70,7 @@ export class S3Store {
   async during<T>(prefix: string, deploy: () => Promise<T>): Promise<T> {
     const state = { ended: false };
     const deploying = deploy().finally(() => (state.ended = true));
-    const connect = ['network', 'connect', '--alias', host, `${prefix}-network`, this.name];
-    const joins = async () => state.ended || (await run('docker', connect)).status === 0;
+    const joins = async () => state.ended || (await run('docker', this.connectTo(prefix))).status === 0;
     return (await Promise.all([deploying, eventually(`the network of ${prefix}`, joins, Boolean, 300_000)]))[0];
   }
 
@@ -85,7 +84,11 @@ export class S3Store {
   }
 
   async join(prefix: string): Promise<void> {
-    await docker('network', 'connect', '--alias', host, `${prefix}-network`, this.name);
+    await docker(...this.connectTo(prefix));
+  }
+
+  private connectTo(prefix: string): string[] {
+    return ['network', 'connect', '--alias', host, `${prefix}-network`, this.name];
   }
 
   /** Docker removes no network that is in use. */
