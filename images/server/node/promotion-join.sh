@@ -15,7 +15,8 @@ promotion_join() {
     own) [[ -e "$promotion_dir/seeded" ]] || fail "it has made no seed" ;;
     seed)
       [[ -e "$promotion_dir/ended" && ! -e "$promotion_dir/global" ]] || fail "its data cannot take a seed"
-      base64 --decode <<<"${text##* }" | gzip --test || fail "the seed is not whole"
+      # not by ${text##* }, whose time grows with the square of the seed's length
+      sed -n '4s/^seed //p' <<<"$text" | base64 --decode | gzip --test || fail "the seed is not whole"
       ;;
   esac
   make_private_directory "$promotion_dir"
