@@ -1,5 +1,6 @@
 /** The entry point of the exporter's container, with exporters and HAProxy played by files. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,6 +16,8 @@ const stored = ['login.yml', 'haproxy.cfg', 'servers'];
 let root: string;
 let running: ChildProcess;
 let ended: Promise<number | null>;
+let log: string;
+const cleanUps: (() => Promise<void>)[] = [];
 
 const environment = () => ({ PATH: `${root}/bin:${process.env['PATH'] ?? ''}`, PGRAFT_ROOT: root });
 const home = (name: string) => join(root, 'var/lib/pgraft-exporter', name);
@@ -25,6 +28,25 @@ function call(command: string, ...lines: string[]) {
   return spawnSync('bash', [script, command], { env: environment(), input, encoding: 'utf8', timeout: deadline });
 }
 
+/** A program that is being started outlives the entry point, and writes files. A container would end it too. */
+function run(): void {
+  const child = spawn('bash', [script, 'run'], {
+    env: environment(),
+    stdio: ['ignore', 'ignore', 'pipe'],
+    detached: true,
+  });
+  running = child;
+  ended = new Promise((resolve) => child.once('exit', resolve));
+  log = '';
+  child.stderr.on('data', (text) => (log += String(text)));
+  // every program has the pipe
+  const closed = once(child, 'close');
+  cleanUps.push(async () => {
+    if (child.pid !== undefined) spawnSync('bash', ['-c', `kill -KILL -- -${child.pid}`]);
+    await closed;
+  });
+}
+
 beforeEach(async () => {
   root = mkdtempSync(join(tmpdir(), 'pgraft-exporter-'));
   for (const directory of ['bin', 'var/lib/pgraft-exporter']) mkdirSync(join(root, directory), { recursive: true });
@@ -33,17 +55,14 @@ beforeEach(async () => {
     const body = `#!/bin/bash\necho "$PGSSLMODE $PGSSLROOTCERT" >"${root}/${name}.tls"\necho ${name} >>"${root}/started"\necho $$ >"${root}/${name}.pid"\nexec sleep 60\n`;
     writeFileSync(join(root, 'bin', name), body, { mode: 0o755 });
   }
-  running = spawn('bash', [script, 'run'], { env: environment(), stdio: 'ignore' });
-  ended = new Promise((resolve) => running.once('exit', resolve));
+  run();
   const look = () => call('configure', 'password=abc', 'server=one', 'server=two').status;
   await eventually('it to run', look, (status) => status === 0, deadline);
   await eventually('its programs', started, (all) => all.length === programs.length, deadline);
 });
 afterEach(async () => {
-  running.kill('SIGTERM');
-  await ended;
-  // a program that was just started may still write there
-  rmSync(root, { recursive: true, maxRetries: 5 });
+  for (const cleanUp of cleanUps.splice(0)) await cleanUp();
+  rmSync(root, { recursive: true });
 });
 
 describe('the exporter', () => {
@@ -94,11 +113,7 @@ describe('the exporter', () => {
     running.kill('SIGTERM');
     await ended;
     for (const path of [home(name), join(root, 'started')]) writeFileSync(path, '');
-    const again = spawn('bash', [script, 'run'], { env: environment(), stdio: ['ignore', 'ignore', 'pipe'] });
-    running = again;
-    ended = new Promise((resolve) => running.once('exit', resolve));
-    let log = '';
-    again.stderr.on('data', (text) => (log += String(text)));
+    run();
     await eventually('its note', () => log.includes('is not configured'), Boolean, deadline);
     expect(call('state')).toMatchObject({ status: 1, stderr: 'pgraft-exporter: it is not configured\n' });
     expect(started()).toEqual([]);
