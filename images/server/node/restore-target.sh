@@ -46,7 +46,9 @@ recover_target() {
 # list_backups <info>: the name, first and last segment, and the position and time of the end of each, newest first.
 list_backups() {
   local fields='^"(\w{24})","stop":"(\w{24})".*"label":"([^"]+)","lsn":\{[^}]*"stop":"([^"]+)".*"timestamp":\{"start":[0-9]+,"stop":([0-9]+).*'
-  sed -nE "s/$fields/\\3 \\1 \\2 \\4 \\5/p" <<<"${1//'"archive":{"start":'/$'\n'}" | tac
+  # not by ${1//...}, whose time grows with the square of the number of backups
+  # shellcheck disable=SC2001
+  sed 's/"archive":{"start":/\n/g' <<<"$1" | sed -nE "s/$fields/\\3 \\1 \\2 \\4 \\5/p" | tac
 }
 
 # is_candidate: for recover_target's backup. Its time is rounded down, so it serves only later seconds. Later backups
