@@ -57,7 +57,7 @@ export function attempt(command, args, { seconds, cwd, env }) {
 }
 
 /** @param {import('node:child_process').ChildProcess} child @param {NodeJS.Signals} signal */
-function endGroup(child, signal) {
+export function endGroup(child, signal) {
   try {
     if (child.pid !== undefined) process.kill(-child.pid, signal);
   } catch {

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { endGroup } from '../../base/subprocess.mjs';
 
 /** A line of a JavaScript stack trace, of which no user sees one. */
 export const stackTrace = /^\s+at .+:\d+:\d+/m;
@@ -64,7 +65,7 @@ export async function run(program: string, args: readonly string[], options: Run
     );
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
-      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+      endGroup(child, 'SIGKILL');
       reject(new Error(`${program} ${args.join(' ')} was not done after ${deadline} ms:\n${text()}`));
     }, deadline);
     child.once('error', (error) => {

@@ -1,5 +1,6 @@
 /** A command at a terminal of its own, typed at and looked at while it runs. */
 import { spawn } from 'node:child_process';
+import { endGroup } from '../../base/subprocess.mjs';
 import { closely, eventually } from './eventually.js';
 
 export interface Terminal {
@@ -54,7 +55,7 @@ export function openTerminal(command: string, { cwd, columns, rows, env }: Termi
       return seen.status ?? 128;
     },
     close: () => {
-      if (status === undefined && child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+      if (status === undefined) endGroup(child, 'SIGKILL');
     },
   };
 }

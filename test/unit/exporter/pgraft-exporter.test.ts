@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { endGroup } from '../../../base/subprocess.mjs';
 import { eventually } from '../../support/eventually.js';
 
 const script = fileURLToPath(new URL('../../../images/exporter/pgraft-exporter', import.meta.url));
@@ -42,7 +43,7 @@ function run(): void {
   // every program has the pipe
   const closed = once(child, 'close');
   cleanUps.push(async () => {
-    if (child.pid !== undefined) spawnSync('bash', ['-c', `kill -KILL -- -${child.pid}`]);
+    endGroup(child, 'SIGKILL');
     await closed;
   });
 }
