@@ -114,7 +114,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'report-replica': { long: ['extension/server/report-replica', 'cluster/report-replica'] },
   zones: { long: ['hosts/zones'] },
   sites: { long: [...inside('cluster/sites', 'delayed failovers interrupted'), 'hosts/promotion'] },
-  'site-faults': { long: ['cluster/sites/second-faults'] },
+  'site-faults': { long: inside('cluster/sites', 'changed-source second-faults') },
   'site-moves': { long: ['cluster/sites/move'] },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },
@@ -163,6 +163,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       ...inside('faults', 'slow-replay standby unreplayed-wal verification way-back'),
     ],
   },
+  'sites-18': { version: 18, deeper: inside('cluster/sites', 'delayed interrupted') },
   'five-servers-18': { version: 18, ...campaign('--servers 5 --backups --slot') },
   mutants: {
     script: {

@@ -18,7 +18,7 @@ import { archiveNow } from '../backups/make-backup.js';
 import { demotionFile, putBeside } from '../backups/store-files.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { settle } from '../deploy/settle.js';
-import { endOf, isBeyond, newestOf } from './end-of-wal.js';
+import { endOf, isBeyond, latecomersOf, newestOf } from './end-of-wal.js';
 import { causesOf, onEach, runStep } from './node-steps.js';
 
 export interface WalPosition {
@@ -171,8 +171,15 @@ export class Source {
     if (positions.failed.length > 0)
       throw new UserError(`every server of cluster ${prefix} has to answer: ${causesOf(positions.failed)}`);
     const lift = async ({ container }: Server) => runStep(container, ['demotion', 'lift'], docker);
+    const late = latecomersOf(positions.done, demotion);
+    // one that was silent at the demotion has no mark
+    await Promise.all(
+      late.map(async ({ container }) => runStep(container, ['demotion', 'stop', demotion.target], docker)),
+    );
+    const electors = positions.done.filter(({ id }) => !late.some((server) => server.id === id));
+    const patience = { deadline: deadlines.start, fix: 'run this again', clock };
     // Its WAL is archived. If the others elected without it, the standby cluster would have to be restored again.
-    const newest = newestOf(positions.done, demotion);
+    const newest = newestOf(electors, demotion);
     if (newest !== undefined) {
       if (isBeyond(newest, demotion.end))
         this.report.note(
@@ -184,13 +191,15 @@ export class Source {
         const answer = await askState(docker, newest.container, deadlines.start);
         return answer.asked && answer.state.phase === 'running' ? found(true) : notYet('it does not run yet');
       };
-      await waitUntil(`${newest.container} to start`, runs, {
-        deadline: deadlines.start,
-        fix: 'run this again',
-        clock,
-      });
+      await waitUntil(`${newest.container} to start`, runs, patience);
     }
-    await Promise.all(servers.map(lift));
+    await Promise.all(electors.map(lift));
+    if (late.length > 0) {
+      const isLed = async () =>
+        primaryOf(await readExistingCluster(this.live)) === undefined ? notYet('it has no primary yet') : found(true);
+      await waitUntil(`cluster ${prefix} to accept writes`, isLed, patience);
+      await Promise.all(late.map(lift));
+    }
     await writeSite(prefix, docker, {});
   }
 

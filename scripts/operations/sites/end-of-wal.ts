@@ -43,6 +43,16 @@ export function endOf(servers: readonly Stopped[], demotion: Pick<Demotion, 'vot
   return isBeyond(giver, end) ? { ...giver, lsn: end.lsn } : giver;
 }
 
+/**
+ * The servers that take no part in the election after an undo. Their WAL goes beyond the archive's copy of its segment, so as primary
+ * they would leave a gap there. None if the others are no majority.
+ */
+export function latecomersOf(servers: readonly Stopped[], demotion: Pick<Demotion, 'voters' | 'end'>): End[] {
+  const late = wholeOf(servers).filter((server) => isBeyond(server, demotion.end));
+  const others = servers.filter(({ id }) => !late.some((server) => server.id === id));
+  return newestOf(others, demotion) === undefined ? [] : late;
+}
+
 export function isBeyond({ term, lsn }: End, end: Demotion['end']): boolean {
   return end?.term === term && positionOf(lsn) > positionOf(end.lsn);
 }

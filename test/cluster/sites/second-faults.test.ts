@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { major } from '../../support/postgres-version.js';
 import { docker } from '../../support/shell.js';
-import { otherSite, TwoSites, type SiteName } from './two-sites.js';
+import { TwoSites, type SiteName } from './two-sites.js';
 
 vi.setConfig({ testTimeout: 20 * 60_000, hookTimeout: 10 * 60_000 });
 
@@ -19,16 +19,6 @@ async function write(site: SiteName): Promise<void> {
 async function expectAllRows(site: SiteName): Promise<void> {
   await write(site);
   expect(await sites.sql(site, 'select count(*) from marks')).toBe(String(written));
-}
-
-/** As the command does: the standbys first, so the primary's WAL is longer by a checkpoint. @returns the primary */
-async function stopDemoted(site: SiteName): Promise<string> {
-  const primary = await sites.app.primary(sites.prefix(site));
-  const stop = async (server: string) =>
-    docker('exec', server, 'pgraft-node', 'demotion', 'stop', sites.prefix(otherSite(site)));
-  await Promise.all((await sites.servers(site)).filter((server) => server !== primary).map(stop));
-  await stop(primary);
-  return primary;
 }
 
 async function lose(...servers: string[]): Promise<void> {
@@ -65,7 +55,7 @@ it('is finished with a gap in the archive, and when a server with more WAL retur
     segment = await sites.sql('east', 'select pg_walfile_name(pg_switch_wal() - 1)');
   }
   await write('east');
-  const primary = await stopDemoted('east');
+  const primary = await sites.stopDemoted('east');
   // ends the push that waits for the store
   await docker('restart', '--time=0', primary);
   await sites.store.join(sites.prefix('east'));
@@ -103,7 +93,7 @@ it('gives a new target all WAL, when the target is lost before the source has ar
   await sites.must('west', 'follow');
   await sites.killAfter('demotion.:', 'west', 'promote');
   await write('east');
-  await stopDemoted('east');
+  await sites.stopDemoted('east');
   await lose(...(await sites.servers('west')));
   await sites.mustDeploy('west', { ...sites.standby('west'), beginEmpty: 'its volumes are lost' });
   const refused = await sites.command('west', 'promote');

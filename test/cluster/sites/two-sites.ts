@@ -5,6 +5,7 @@ import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { OwnApp } from '../../support/own-app.js';
+import { major } from '../../support/postgres-version.js';
 import { readUrl } from '../../support/primary-connection.js';
 import { S3Store } from '../../support/s3-store.js';
 import { docker, mustRun, run, type Ended } from '../../support/shell.js';
@@ -45,7 +46,7 @@ export class TwoSites {
     const [store, app, key] = [await S3Store.open(), await OwnApp.open(), await generateIdentity()];
     Object.assign(app.env, store.env, store.keys, { PGRAFT_AGE_KEY: key });
     const backup = { s3: store.settings, recipients: [await identityToRecipient(key)] };
-    const propsOf = async () => ({ backup, ...(await app.clusterPorts()), ...more });
+    const propsOf = async () => ({ postgresVersion: major, backup, ...(await app.clusterPorts()), ...more });
     const sites = new TwoSites(app, store, { east: await propsOf(), west: await propsOf() });
     try {
       await sites.mustDeploy('east', {});
@@ -119,6 +120,16 @@ export class TwoSites {
     expect(status, `${pattern}: ${output}`).toBe(128);
     const locks = async () => docker('ps', '--quiet', '--filter', `name=${this.app.prefix}.*lock`);
     await eventually('the locks of the killed command to end', locks, (ids) => ids === '', 60_000);
+  }
+
+  /** As the command does: the standbys first, so the primary's WAL is longer by a checkpoint. @returns the primary */
+  async stopDemoted(site: SiteName): Promise<string> {
+    const primary = await this.app.primary(this.prefix(site));
+    const stop = async (server: string) =>
+      docker('exec', server, 'pgraft-node', 'demotion', 'stop', this.prefix(otherSite(site)));
+    await Promise.all((await this.servers(site)).filter((server) => server !== primary).map(stop));
+    await stop(primary);
+    return primary;
   }
 
   /** As a CI runner that has kept nothing. */

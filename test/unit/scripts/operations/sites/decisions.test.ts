@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import type { Following, Promotion, Site } from '../../../../../scripts/access/site.js';
-import { endOf, newestOf } from '../../../../../scripts/operations/sites/end-of-wal.js';
+import { endOf, latecomersOf, newestOf } from '../../../../../scripts/operations/sites/end-of-wal.js';
 import { canBeginAgain, chooseDonor } from '../../../../../scripts/operations/sites/form-group.js';
 import { forcedText } from '../../../../../scripts/operations/sites/promote.js';
 import { siteRefusal } from '../../../../../scripts/operations/sites/rules.js';
@@ -60,6 +60,15 @@ describe("the end of a demoted cluster's WAL", () => {
     expect(endOf([primary, first, second], demotion)).toMatchObject({ id: 2, lsn: '0/800' });
     expect(endOf([primary, second], demotion)).toMatchObject({ id: 1, lsn: '0/800' });
     expect(endOf([server(1, 6, '0/900'), first], demotion)).toMatchObject({ id: 2, lsn: '0/800' });
+  });
+
+  it('keeps a server with more WAL out of the election after an undo, unless a majority needs it', () => {
+    const demotion = { ...three, end: { id: 2, term: 5, lsn: '0/800' } };
+    const late = (...others: ReturnType<typeof server>[]) =>
+      latecomersOf([server(1, 5, '0/900'), ...others], demotion).map(({ id }) => id);
+    expect(late(server(2, 5, '0/800'), server(3, 5, '0/700'))).toEqual([1]);
+    expect(late(server(2, 6, '0/A00'), server(3, 6, '0/A00'))).toEqual([1]);
+    expect(late(server(2, 5, '0/800'), server(3, 5, '0/700', 'doubtful'))).toEqual([]);
   });
 
   it('is that of the others when its server has failed since', () => {

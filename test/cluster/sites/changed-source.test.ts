@@ -1,0 +1,72 @@
+/** The WAL of the source changes while a promotion is under way. The tests follow each other. */
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { docker } from '../../support/shell.js';
+import { TwoSites, type SiteName } from './two-sites.js';
+
+vi.setConfig({ testTimeout: 20 * 60_000, hookTimeout: 10 * 60_000 });
+
+const rows = "select string_agg(text, ' ' order by id) from notes";
+
+let sites: TwoSites;
+
+async function write(site: SiteName, text: string): Promise<void> {
+  await sites.sql(site, `insert into notes (text) values ('${text}')`);
+}
+
+beforeAll(async () => {
+  sites = await TwoSites.open();
+  await sites.sql('east', 'create table notes (id serial, text text)');
+  await write('east', 'first');
+  await sites.archive('east');
+  await sites.mustDeploy('west', sites.standby('west'));
+});
+afterAll(async () => {
+  await sites.close();
+});
+
+it.each([
+  ['has been demoted', true],
+  ['has missed the demotion', false],
+])('an undo leaves no gap in the archive, when a primary with more WAL returns that %s', async (name, isMarked) => {
+  await sites.killAfter('demotion.:', 'west', 'promote');
+  await write('east', `before ${name}`);
+  const primary = await sites.stopDemoted('east');
+  if (!isMarked) await docker('exec', primary, 'rm', '/var/lib/postgresql/cluster/demoted');
+  await docker('kill', primary);
+  await sites.killAfter('demotion archive', 'west', 'promote');
+  await docker('start', primary);
+  expect(await sites.must('west', 'promote', '--undo')).not.toContain('warning');
+  await write('east', `after ${name}`);
+  await sites.archive('east');
+  expect(await sites.sql('east', rows)).toContain(`before ${name} after ${name}`);
+  await sites.awaitAnswer('west', rows, await sites.sql('east', rows));
+  await sites.must('east', 'verify');
+});
+
+it('a forced promotion keeps to the commit that it has accepted, when the source fails over meanwhile', async () => {
+  await write('east', 'accepted');
+  await sites.archive('east');
+  const expected = await sites.sql('east', rows);
+  await sites.killAfter('stage.:.accepted', 'west', 'promote', '--force');
+  await docker('kill', await sites.app.primary(sites.prefix('east')));
+  await sites.must('east', 'start');
+  await write('east', 'after-failover');
+  await sites.archive('east');
+  expect(await sites.must('west', 'promote', '--force')).toContain('may still accept writes');
+  await write('west', 'promoted');
+  expect(await sites.sql('west', rows)).toBe(`${expected} promoted`);
+  await sites.must('west', 'verify');
+});
+
+it('a forced promotion follows a failover of the source that precedes its acceptance', async () => {
+  await sites.mustDeploy('east', sites.standby('east'));
+  await sites.must('east', 'follow', '--allow-dangerous');
+  await sites.killAfter('promotion hold', 'east', 'promote', '--force');
+  await docker('kill', await sites.app.primary(sites.prefix('west')));
+  await sites.must('west', 'start');
+  await write('west', 'after-failover');
+  await sites.archive('west');
+  await sites.must('east', 'promote', '--force');
+  expect(await sites.sql('east', rows)).toBe(await sites.sql('west', rows));
+  await sites.must('east', 'verify');
+});
