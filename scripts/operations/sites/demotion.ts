@@ -8,7 +8,7 @@ import { openWatch, readExistingCluster } from '../../access/read.js';
 import { readSite, writeSite, type Demotion } from '../../access/site.js';
 import { primaryOf, type ClusterView } from '../../access/view.js';
 import { awaitPrimary } from '../../catalog/session.js';
-import { messageOf, UserError } from '../../lib/errors.js';
+import { isRefusal, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { Archive } from '../../state/archives.js';
@@ -177,30 +177,37 @@ export class Source {
       late.map(async ({ container }) => runStep(container, ['demotion', 'stop', demotion.target], docker)),
     );
     const electors = positions.done.filter(({ id }) => !late.some((server) => server.id === id));
-    const patience = { deadline: deadlines.start, fix: 'run this again', clock };
     // Its WAL is archived. If the others elected without it, the standby cluster would have to be restored again.
     const newest = newestOf(electors, demotion);
     if (newest !== undefined) {
-      if (isBeyond(newest, demotion.end))
-        this.report.note(
-          `warning: ${newest.container} has more WAL than the demotion has archived, so the archive may have a gap. Run ` +
-            `${commandName('backup')} for cluster ${prefix}, then ${commandName('follow', '--again')} for cluster ${demotion.target}`,
-        );
+      if (isBeyond(newest, demotion.end)) this.#warnOfGap(newest.container, demotion);
       await lift(newest);
       const runs = async () => {
         const answer = await askState(docker, newest.container, deadlines.start);
         return answer.asked && answer.state.phase === 'running' ? found(true) : notYet('it does not run yet');
       };
-      await waitUntil(`${newest.container} to start`, runs, patience);
+      await waitUntil(`${newest.container} to start`, runs, {
+        deadline: deadlines.start,
+        fix: 'run this again',
+        clock,
+      });
     }
     await Promise.all(electors.map(lift));
-    if (late.length > 0) {
-      const isLed = async () =>
-        primaryOf(await readExistingCluster(this.live)) === undefined ? notYet('it has no primary yet') : found(true);
-      await waitUntil(`cluster ${prefix} to accept writes`, isLed, patience);
-      await Promise.all(late.map(lift));
-    }
+    if (late.length > 0)
+      // a paused failover, or an elector without a vote, needs them
+      await awaitPrimary(this.live).catch((error: unknown) => {
+        if (!isRefusal(error)) throw error;
+        for (const { container } of late) this.#warnOfGap(container, demotion);
+      });
+    await Promise.all(late.map(lift));
     await writeSite(prefix, docker, {});
+  }
+
+  #warnOfGap(container: string, { target }: Demotion): void {
+    this.report.note(
+      `warning: ${container} has more WAL than the demotion has archived, so the archive may have a gap. Run ` +
+        `${commandName('backup')} for cluster ${this.live.prefix}, then ${commandName('follow', '--again')} for cluster ${target}`,
+    );
   }
 
   /**

@@ -48,7 +48,8 @@ export function endOf(servers: readonly Stopped[], demotion: Pick<Demotion, 'vot
  * they would leave a gap there. None if the others are no majority.
  */
 export function latecomersOf(servers: readonly Stopped[], demotion: Pick<Demotion, 'voters' | 'end'>): End[] {
-  const late = wholeOf(servers).filter((server) => isBeyond(server, demotion.end));
+  const { end } = demotion;
+  const late = wholeOf(servers).filter((server) => isBeyond(server, end) || server.term > (end?.term ?? Infinity));
   const others = servers.filter(({ id }) => !late.some((server) => server.id === id));
   return newestOf(others, demotion) === undefined ? [] : late;
 }

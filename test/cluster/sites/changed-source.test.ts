@@ -24,10 +24,8 @@ afterAll(async () => {
   await sites.close();
 });
 
-it.each([
-  ['has been demoted', true],
-  ['has missed the demotion', false],
-])('an undo leaves no gap in the archive, when a primary with more WAL returns that %s', async (name, isMarked) => {
+/** The primary is down while the last WAL is archived, and returns with more. @returns the output of the undo */
+async function undoAfterReturn(name: string, { isMarked = true } = {}): Promise<string> {
   await sites.killAfter('demotion.:', 'west', 'promote');
   await write('east', `before ${name}`);
   const primary = await sites.stopDemoted('east');
@@ -35,12 +33,29 @@ it.each([
   await docker('kill', primary);
   await sites.killAfter('demotion archive', 'west', 'promote');
   await docker('start', primary);
-  expect(await sites.must('west', 'promote', '--undo')).not.toContain('warning');
+  const output = await sites.must('west', 'promote', '--undo');
   await write('east', `after ${name}`);
-  await sites.archive('east');
   expect(await sites.sql('east', rows)).toContain(`before ${name} after ${name}`);
+  return output;
+}
+
+it.each([
+  ['has been demoted', true],
+  ['has missed the demotion', false],
+])('an undo leaves no gap in the archive, when a primary with more WAL returns that %s', async (name, isMarked) => {
+  expect(await undoAfterReturn(name, { isMarked })).not.toContain('warning');
+  await sites.archive('east');
   await sites.awaitAnswer('west', rows, await sites.sql('east', rows));
   await sites.must('east', 'verify');
+});
+
+it('an undo warns of the gap if a paused failover needs that primary, and its advice brings every row', async () => {
+  await sites.sql('east', "select pgraft_set_config('failover_enabled', 'false')");
+  expect(await undoAfterReturn('paused')).toContain('so the archive may have a gap');
+  await sites.sql('east', "select pgraft_set_config('failover_enabled', 'true')");
+  await sites.must('east', 'backup');
+  await sites.must('west', 'follow', '--again');
+  await sites.awaitAnswer('west', rows, await sites.sql('east', rows));
 });
 
 it('a forced promotion keeps to the commit that it has accepted, when the source fails over meanwhile', async () => {

@@ -67,7 +67,10 @@ describe("the end of a demoted cluster's WAL", () => {
     const late = (...others: ReturnType<typeof server>[]) =>
       latecomersOf([server(1, 5, '0/900'), ...others], demotion).map(({ id }) => id);
     expect(late(server(2, 5, '0/800'), server(3, 5, '0/700'))).toEqual([1]);
-    expect(late(server(2, 6, '0/A00'), server(3, 6, '0/A00'))).toEqual([1]);
+    expect(late(server(2, 6, '0/A00'), server(3, 6, '0/A00'))).toEqual([]);
+    expect(latecomersOf([server(1, 6, '0/900'), server(2, 5, '0/800'), server(3, 5, '0/700')], demotion)).toMatchObject(
+      [{ id: 1 }],
+    );
     expect(late(server(2, 5, '0/800'), server(3, 5, '0/700', 'doubtful'))).toEqual([]);
   });
 
