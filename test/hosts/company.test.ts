@@ -167,7 +167,7 @@ it('every target of Prometheus answers', async () => {
   const groups = JSON.parse(await operator.must('targets')) as TargetGroup[];
   const wanted = {
     pgraft:
-      /^pgraft_transaction_age \d+$[^]*^pgraft_volume_free_bytes [1-9][^]*^pgraft_certificate_expiry_timestamp_seconds [1-9]/m,
+      /^pgraft_transaction_age \d+$[^]*^pgraft_volume_free_bytes [1-9][^]*^pgraft_certificate_start_timestamp_seconds [1-9][^]*^pgraft_certificate_expiry_timestamp_seconds [1-9]/m,
     'pgraft-postgres': /^pg_up\S* 1$/m,
     'pgraft-disk': /^node_filesystem_avail_bytes/m,
   };

@@ -76,8 +76,10 @@ export function monitoring(shared: () => ClusterProject): void {
 
     it('has every metric that the alerts and the dashboard ask for, some of them since that failover', async () => {
       const running = names.filter((name) => name !== killed);
-      // test/cluster/sites/failovers.test.ts has those of a standby cluster
-      const asked = namesAskedFor(expressions().join('\n')).filter((name) => !name.includes('_standby_cluster_'));
+      // test/cluster/sites/failovers.test.ts has those of a standby cluster, and test/hosts/company.test.ts those of TLS
+      const asked = namesAskedFor(expressions().join('\n')).filter(
+        (name) => !/_standby_cluster_|^pgraft_certificate_/.test(name),
+      );
       expect(asked.length).toBeGreaterThan(20);
       const missing = async () => {
         const printed = await Promise.all([

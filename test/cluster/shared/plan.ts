@@ -120,10 +120,10 @@ export function plan(shared: () => ClusterProject): void {
       expect(await docker('inspect', '--format', '{{.Id}} {{.State.StartedAt}}', ...containers())).toBe(old);
     });
 
-    it('says that another version of PostgreSQL is refused, as the deploy then does before it builds anything', async () => {
+    it('says that an upgrade with another change is refused, as the deploy then does before it builds anything', async () => {
       project.configure({ ...common, postgresVersion: 18 });
       const old = await docker('inspect', '--format', '{{.Id}} {{.State.StartedAt}}', ...containers());
-      const reason = 'the servers have PostgreSQL 17, whose data PostgreSQL 18 cannot read';
+      const reason = 'the upgrade to PostgreSQL 18 cannot begin: it changes more than postgresVersion';
       const { status, stdout, output } = await project.npm('plan');
       expect(status, output).toBe(2);
       expect(stdout).toContain(`The deploy refuses: ${reason}`);
