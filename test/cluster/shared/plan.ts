@@ -11,7 +11,7 @@ import { eventually } from '../../support/eventually.js';
 import { untruths } from '../../support/plan-truth.js';
 import { planAndDeploy, type Applied } from '../../support/planned.js';
 import { docker, type Ended } from '../../support/shell.js';
-import { common, names } from './common.js';
+import { common, haveRunning, names } from './common.js';
 
 /** Differs from what the next suites need by a setting that takes a restart, which the last deploy here changes. */
 const steady = { ...common, postgresSettings: { shared_buffers: '48MB' } };
@@ -134,7 +134,8 @@ export function plan(shared: () => ClusterProject): void {
     });
 
     it('says that a deploy starts a stopped cluster, with containers recreated', async () => {
-      project.configure(steady);
+      // after a refused deploy, the review has one more warning
+      await haveRunning(project, steady);
       await docker('stop', ...containers());
       const started = await comesTrue(project, byCdktf);
       const all = `${project.container('primary')}, ${project.container('replica1')} and ${project.container('replica2')}`;
