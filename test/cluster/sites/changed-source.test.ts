@@ -1,24 +1,16 @@
 /** The WAL of the source changes while a promotion is under way. The tests follow each other. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { docker } from '../../support/shell.js';
-import { TwoSites, type SiteName } from './two-sites.js';
+import { allNotes, followNotes, writeNote } from './notes.js';
+import { TwoSites } from './two-sites.js';
 
 vi.setConfig({ testTimeout: 20 * 60_000, hookTimeout: 10 * 60_000 });
 
-const rows = "select string_agg(text, ' ' order by id) from notes";
-
 let sites: TwoSites;
-
-async function write(site: SiteName, text: string): Promise<void> {
-  await sites.sql(site, `insert into notes (text) values ('${text}')`);
-}
 
 beforeAll(async () => {
   sites = await TwoSites.open();
-  await sites.sql('east', 'create table notes (id serial, text text)');
-  await write('east', 'first');
-  await sites.archive('east');
-  await sites.mustDeploy('west', sites.standby('west'));
+  await followNotes(sites);
 });
 afterAll(async () => {
   await sites.close();
@@ -27,15 +19,15 @@ afterAll(async () => {
 /** The primary is down while the last WAL is archived, and returns with more. @returns the output of the undo */
 async function undoAfterReturn(name: string, { isMarked = true } = {}): Promise<string> {
   await sites.killAfter('demotion.:', 'west', 'promote');
-  await write('east', `before ${name}`);
+  await writeNote(sites, 'east', `before ${name}`);
   const primary = await sites.stopDemoted('east');
   if (!isMarked) await docker('exec', primary, 'rm', '/var/lib/postgresql/cluster/demoted');
   await docker('kill', primary);
   await sites.killAfter('demotion archive', 'west', 'promote');
   await docker('start', primary);
   const output = await sites.must('west', 'promote', '--undo');
-  await write('east', `after ${name}`);
-  expect(await sites.sql('east', rows)).toContain(`before ${name} after ${name}`);
+  await writeNote(sites, 'east', `after ${name}`);
+  expect(await sites.sql('east', allNotes)).toContain(`before ${name} after ${name}`);
   return output;
 }
 
@@ -45,7 +37,7 @@ it.each([
 ])('an undo leaves no gap in the archive, when a primary with more WAL returns that %s', async (name, isMarked) => {
   expect(await undoAfterReturn(name, { isMarked })).not.toContain('warning');
   await sites.archive('east');
-  await sites.awaitAnswer('west', rows, await sites.sql('east', rows));
+  await sites.awaitAnswer('west', allNotes, await sites.sql('east', allNotes));
   await sites.must('east', 'verify');
 });
 
@@ -55,21 +47,21 @@ it('an undo warns of the gap if a paused failover needs that primary, and its ad
   await sites.sql('east', "select pgraft_set_config('failover_enabled', 'true')");
   await sites.must('east', 'backup');
   await sites.must('west', 'follow', '--again');
-  await sites.awaitAnswer('west', rows, await sites.sql('east', rows));
+  await sites.awaitAnswer('west', allNotes, await sites.sql('east', allNotes));
 });
 
 it('a forced promotion keeps to the commit that it has accepted, when the source fails over meanwhile', async () => {
-  await write('east', 'accepted');
+  await writeNote(sites, 'east', 'accepted');
   await sites.archive('east');
-  const expected = await sites.sql('east', rows);
+  const expected = await sites.sql('east', allNotes);
   await sites.killAfter('stage.:.accepted', 'west', 'promote', '--force');
   await docker('kill', await sites.app.primary(sites.prefix('east')));
   await sites.must('east', 'start');
-  await write('east', 'after-failover');
+  await writeNote(sites, 'east', 'after-failover');
   await sites.archive('east');
   expect(await sites.must('west', 'promote', '--force')).toContain('may still accept writes');
-  await write('west', 'promoted');
-  expect(await sites.sql('west', rows)).toBe(`${expected} promoted`);
+  await writeNote(sites, 'west', 'promoted');
+  expect(await sites.sql('west', allNotes)).toBe(`${expected} promoted`);
   await sites.must('west', 'verify');
 });
 
@@ -79,9 +71,9 @@ it('a forced promotion follows a failover of the source that precedes its accept
   await sites.killAfter('promotion hold', 'east', 'promote', '--force');
   await docker('kill', await sites.app.primary(sites.prefix('west')));
   await sites.must('west', 'start');
-  await write('west', 'after-failover');
+  await writeNote(sites, 'west', 'after-failover');
   await sites.archive('west');
   await sites.must('east', 'promote', '--force');
-  expect(await sites.sql('east', rows)).toBe(await sites.sql('west', rows));
+  expect(await sites.sql('east', allNotes)).toBe(await sites.sql('west', allNotes));
   await sites.must('east', 'verify');
 });

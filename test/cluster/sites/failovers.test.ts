@@ -6,6 +6,7 @@ import { namesAskedFor, namesPrinted } from '../../support/metric-names.js';
 import { expressions } from '../../support/monitoring-files.js';
 import { docker } from '../../support/shell.js';
 import { checksumsIn } from '../disaster/site.js';
+import { allNotes, writeNote } from './notes.js';
 import { TwoSites } from './two-sites.js';
 
 vi.setConfig({ testTimeout: 20 * 60_000, hookTimeout: 10 * 60_000 });
@@ -15,16 +16,15 @@ const failovers = byDepth({
   small: [false, true, false],
   full: [false, false, false, true, false, false, false, true, false, false],
 });
-const rows = "select string_agg(text, ' ' order by id) from notes";
 // only the test closes a segment
 const settings = { archive_timeout: '1h' };
 
 let sites: TwoSites;
 
 async function expectFollowed(text: string): Promise<void> {
-  await sites.sql('east', `insert into notes (text) values ('${text}')`);
+  await writeNote(sites, 'east', text);
   await sites.archive('east');
-  await sites.awaitAnswer('west', rows, await sites.sql('east', rows));
+  await sites.awaitAnswer('west', allNotes, await sites.sql('east', allNotes));
 }
 
 async function metrics(): Promise<string> {
@@ -47,7 +47,7 @@ async function abandonCommit(isArchived: boolean): Promise<void> {
   await docker('kill', primary);
   await docker('unpause', ...servers.filter((server) => server !== primary));
   await sites.must('east', 'start');
-  expect(await sites.sql('east', rows)).not.toContain('abandoned');
+  expect(await sites.sql('east', allNotes)).not.toContain('abandoned');
 }
 
 beforeAll(async () => {
@@ -123,12 +123,12 @@ it('says that the source has begun a new archive, and follows that with its key 
 });
 
 it('is promoted by force when the source and the store are gone', async () => {
-  const expected = await sites.sql('east', rows);
+  const expected = await sites.sql('east', allNotes);
   await docker('kill', ...(await sites.servers('east')));
   await sites.store.leave(sites.prefix('west'));
   const refused = await sites.command('west', 'promote', '--force');
   expect([refused.status, refused.output]).toEqual([1, expect.stringContaining('--allow-partial')]);
   const { output } = await sites.command('west', 'promote', '--force', '--allow-partial');
   expect(output).toMatch(/The last commit that cluster \S+ has is of 20[^]*may still accept writes/);
-  expect(await sites.sql('west', rows)).toBe(expected);
+  expect(await sites.sql('west', allNotes)).toBe(expected);
 });

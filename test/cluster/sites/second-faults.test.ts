@@ -4,21 +4,23 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { major } from '../../support/postgres-version.js';
 import { docker } from '../../support/shell.js';
+import { allNotes, followNotes, writeNote } from './notes.js';
 import { TwoSites, type SiteName } from './two-sites.js';
 
 vi.setConfig({ testTimeout: 20 * 60_000, hookTimeout: 10 * 60_000 });
 
 let sites: TwoSites;
-let written = 0;
+const written = ['first'];
 
 async function write(site: SiteName): Promise<void> {
-  await sites.sql(site, 'insert into marks default values');
-  written += 1;
+  const text = `${site}-${written.length}`;
+  await writeNote(sites, site, text);
+  written.push(text);
 }
 
 async function expectAllRows(site: SiteName): Promise<void> {
   await write(site);
-  expect(await sites.sql(site, 'select count(*) from marks')).toBe(String(written));
+  expect(await sites.sql(site, allNotes)).toBe(written.join(' '));
 }
 
 async function lose(...servers: string[]): Promise<void> {
@@ -28,10 +30,7 @@ async function lose(...servers: string[]): Promise<void> {
 
 beforeAll(async () => {
   sites = await TwoSites.open();
-  await sites.sql('east', 'create table marks ()');
-  await write('east');
-  await sites.archive('east');
-  await sites.mustDeploy('west', sites.standby('west'));
+  await followNotes(sites);
 });
 afterAll(async () => {
   await sites.close();
