@@ -18,7 +18,7 @@ import { archiveNow } from '../backups/make-backup.js';
 import { demotionFile, putBeside } from '../backups/store-files.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { settle } from '../deploy/settle.js';
-import { endOf, isBeyond, latecomersOf, newestOf } from './end-of-wal.js';
+import { electionOf, endOf, isBeyond, newestOf } from './end-of-wal.js';
 import { causesOf, onEach, runStep } from './node-steps.js';
 
 export interface WalPosition {
@@ -171,12 +171,11 @@ export class Source {
     if (positions.failed.length > 0)
       throw new UserError(`every server of cluster ${prefix} has to answer: ${causesOf(positions.failed)}`);
     const lift = async ({ container }: Server) => runStep(container, ['demotion', 'lift'], docker);
-    const late = latecomersOf(positions.done, demotion);
+    const { electors, late } = electionOf(positions.done, demotion);
     // one that was silent at the demotion has no mark
     await Promise.all(
       late.map(async ({ container }) => runStep(container, ['demotion', 'stop', demotion.target], docker)),
     );
-    const electors = positions.done.filter(({ id }) => !late.some((server) => server.id === id));
     // Its WAL is archived. If the others elected without it, the standby cluster would have to be restored again.
     const newest = newestOf(electors, demotion);
     if (newest !== undefined) {

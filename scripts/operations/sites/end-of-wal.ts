@@ -44,14 +44,17 @@ export function endOf(servers: readonly Stopped[], demotion: Pick<Demotion, 'vot
 }
 
 /**
- * The servers that take no part in the election after an undo. Their WAL goes beyond the archive's copy of its segment, so as primary
- * they would leave a gap there. None if the others are no majority.
+ * Who takes part in the election after an undo. The WAL of the `late` ones goes beyond the archive's copy of its segment, so as primary
+ * they would leave a gap there. None is late if the others are no majority.
  */
-export function latecomersOf(servers: readonly Stopped[], demotion: Pick<Demotion, 'voters' | 'end'>): End[] {
+export function electionOf(
+  servers: readonly Stopped[],
+  demotion: Pick<Demotion, 'voters' | 'end'>,
+): { readonly electors: readonly Stopped[]; readonly late: readonly End[] } {
   const { end } = demotion;
   const late = wholeOf(servers).filter((server) => isBeyond(server, end) || server.term > (end?.term ?? Infinity));
-  const others = servers.filter(({ id }) => !late.some((server) => server.id === id));
-  return newestOf(others, demotion) === undefined ? [] : late;
+  const electors = servers.filter(({ id }) => !late.some((server) => server.id === id));
+  return newestOf(electors, demotion) === undefined ? { electors: servers, late: [] } : { electors, late };
 }
 
 export function isBeyond({ term, lsn }: End, end: Demotion['end']): boolean {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import type { Following, Promotion, Site } from '../../../../../scripts/access/site.js';
-import { endOf, latecomersOf, newestOf } from '../../../../../scripts/operations/sites/end-of-wal.js';
+import { electionOf, endOf, newestOf } from '../../../../../scripts/operations/sites/end-of-wal.js';
 import { canBeginAgain, chooseDonor } from '../../../../../scripts/operations/sites/form-group.js';
 import { forcedText } from '../../../../../scripts/operations/sites/promote.js';
 import { siteRefusal } from '../../../../../scripts/operations/sites/rules.js';
@@ -65,12 +65,13 @@ describe("the end of a demoted cluster's WAL", () => {
   it('keeps a server with more WAL out of the election after an undo, unless a majority needs it', () => {
     const demotion = { ...three, end: { id: 2, term: 5, lsn: '0/800' } };
     const late = (...others: ReturnType<typeof server>[]) =>
-      latecomersOf([server(1, 5, '0/900'), ...others], demotion).map(({ id }) => id);
+      electionOf([server(1, 5, '0/900'), ...others], demotion).late.map(({ id }) => id);
     expect(late(server(2, 5, '0/800'), server(3, 5, '0/700'))).toEqual([1]);
     expect(late(server(2, 6, '0/A00'), server(3, 6, '0/A00'))).toEqual([]);
-    expect(latecomersOf([server(1, 6, '0/900'), server(2, 5, '0/800'), server(3, 5, '0/700')], demotion)).toMatchObject(
-      [{ id: 1 }],
-    );
+    expect(electionOf([server(1, 6, '0/900'), server(2, 5, '0/800'), server(3, 5, '0/700')], demotion)).toMatchObject({
+      electors: [{ id: 2 }, { id: 3 }],
+      late: [{ id: 1 }],
+    });
     expect(late(server(2, 5, '0/800'), server(3, 5, '0/700', 'doubtful'))).toEqual([]);
   });
 
