@@ -31,3 +31,8 @@ export function messageOf(error: unknown): string {
 export function isRefusal(error: unknown): error is UserError {
   return error instanceof UserError && !(error instanceof InterruptedError);
 }
+
+/** For the catch() of work that may be refused. */
+export function unlessRefusal(error: unknown): void {
+  if (!isRefusal(error)) throw error;
+}

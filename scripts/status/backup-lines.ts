@@ -110,7 +110,7 @@ export function backupProblems(view: ClusterView): string[] {
   if (gap !== undefined) {
     const next = schedule === 'never' ? `you make with ${commandName('backup')}` : 'starts when the store is available';
     problems.push(
-      `the archive lacks WAL since ${momentText(gap.since)}, which was dropped while the backup store was unavailable: later moments ` +
+      `the archive lacks WAL since ${momentText(gap.since)}, which was dropped while the backup store was unavailable, or at a change of primary: later moments ` +
         `cannot be restored until the next backup, which ${underWay === undefined ? next : 'is being made'}`,
     );
   }

@@ -8,7 +8,7 @@ import { openWatch, readExistingCluster } from '../../access/read.js';
 import { readSite, writeSite, type Demotion } from '../../access/site.js';
 import { primaryOf, type ClusterView } from '../../access/view.js';
 import { awaitPrimary } from '../../catalog/session.js';
-import { isRefusal, messageOf, UserError } from '../../lib/errors.js';
+import { messageOf, unlessRefusal, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { Archive } from '../../state/archives.js';
@@ -18,8 +18,9 @@ import { archiveNow } from '../backups/make-backup.js';
 import { demotionFile, putBeside } from '../backups/store-files.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { settle } from '../deploy/settle.js';
-import { electionOf, endOf, isBeyond, newestOf } from './end-of-wal.js';
+import { electionOf, endOf, newestOf } from './end-of-wal.js';
 import { causesOf, onEach, runStep } from './node-steps.js';
+import { recordGap } from './undo-gap.js';
 
 export interface WalPosition {
   readonly timeline: number;
@@ -179,7 +180,6 @@ export class Source {
     // Its WAL is archived. If the others elected without it, the standby cluster would have to be restored again.
     const newest = newestOf(electors, demotion);
     if (newest !== undefined) {
-      if (isBeyond(newest, demotion.end)) this.#warnOfGap(newest.container, demotion);
       await lift(newest);
       const runs = async () => {
         const answer = await askState(docker, newest.container, deadlines.start);
@@ -192,21 +192,28 @@ export class Source {
       });
     }
     await Promise.all(electors.map(lift));
-    if (late.length > 0)
-      // a paused failover, or an elector without a vote, needs them
-      await awaitPrimary(this.live).catch((error: unknown) => {
-        if (!isRefusal(error)) throw error;
-        for (const { container } of late) this.#warnOfGap(container, demotion);
-      });
+    // a paused failover, or an elector without a vote, needs them
+    if (late.length > 0) await awaitPrimary(this.live).catch(unlessRefusal);
     await Promise.all(late.map(lift));
+    // before the end is forgotten, so that an interrupted undo finds the gap again
+    await this.#reportGap(demotion);
     await writeSite(prefix, docker, {});
   }
 
-  #warnOfGap(container: string, { target }: Demotion): void {
-    this.report.note(
-      `warning: ${container} has more WAL than the demotion has archived, so the archive may have a gap. Run ` +
-        `${commandName('backup')} for cluster ${this.live.prefix}, then ${commandName('follow', '--again')} for cluster ${target}`,
-    );
+  /** It only warns without a primary, because a cluster that counts as demoted cannot be repaired. */
+  async #reportGap({ end, target }: Demotion): Promise<void> {
+    if (end === undefined) return;
+    const { live, report } = this;
+    const advice = `Run ${commandName('backup')} for cluster ${live.prefix}, then ${commandName('follow', '--again')} for cluster ${target}`;
+    try {
+      if (await recordGap(end, live))
+        report.note(
+          `warning: the primary has more WAL than the demotion has archived, which counts as a gap in the archive. ${advice}`,
+        );
+    } catch (error) {
+      unlessRefusal(error);
+      report.note(`warning: the archive may have a gap that the status does not name (${messageOf(error)}). ${advice}`);
+    }
   }
 
   /**

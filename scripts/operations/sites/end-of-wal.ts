@@ -57,6 +57,6 @@ export function electionOf(
   return newestOf(electors, demotion) === undefined ? { electors: servers, late: [] } : { electors, late };
 }
 
-export function isBeyond({ term, lsn }: End, end: Demotion['end']): boolean {
+function isBeyond({ term, lsn }: End, end: Demotion['end']): boolean {
   return end?.term === term && positionOf(lsn) > positionOf(end.lsn);
 }

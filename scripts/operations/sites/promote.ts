@@ -9,7 +9,7 @@ import { refreshSecrets } from '../../access/recover-secrets.js';
 import { readServerRecords, updateServerRecord } from '../../access/server-records.js';
 import { siteRecord, writeSite, type Following, type Promotion } from '../../access/site.js';
 import type { ClusterView } from '../../access/view.js';
-import { isRefusal, UserError } from '../../lib/errors.js';
+import { isRefusal, unlessRefusal, UserError } from '../../lib/errors.js';
 import { positionOf } from '../../lib/lsn.js';
 import type { Report } from '../../lib/report.js';
 import { closeArchives } from '../../state/archives.js';
@@ -129,10 +129,6 @@ async function takeOver(begun: Promotion, parts: TakeOver, live: Live, report: R
   return done;
 }
 
-function unlessRefusal(error: unknown): void {
-  if (!isRefusal(error)) throw error;
-}
-
 /** What a forced promotion has, and what it leaves. Pure. */
 export function forcedText(prefix: string, { source, plan, donor }: Promotion): string {
   const { at = 0, isExact = false } =
@@ -187,7 +183,7 @@ async function completeCluster(applied: AppliedDeclaration, live: Live, report: 
   return view;
 }
 
-/** The target durably refuses a planned promotion, and then its source accepts writes again. @returns a sentence */
+/** The target durably refuses a planned promotion, and then its source accepts writes again. @returns what to print */
 export async function undoPromotion(live: Live, place: SourcePlace): Promise<string> {
   const { prefix, docker } = live;
   const { applied, following } = await readTarget(live);
@@ -217,5 +213,9 @@ export async function undoPromotion(live: Live, place: SourcePlace): Promise<str
   await writeSite(prefix, docker, { following });
   const delay = standbyOf === undefined ? 0 : delaySeconds(standbyOf);
   await Promise.all(nodes.map(async ({ container }) => sendSource(container, { following, delay }, docker)));
-  return `Cluster ${following.source} accepts writes ${wasDemoted ? 'again' : 'as before'}, and ${prefix} follows it.`;
+  // only a server that meets the source's new timeline finds out whether it has replayed too much
+  return (
+    `Cluster ${following.source} accepts writes ${wasDemoted ? 'again' : 'as before'}, and ${prefix} stays its standby cluster. ` +
+    `As after a failover, ${commandName('status')} tells if ${prefix} must be restored again.`
+  );
 }

@@ -1,8 +1,9 @@
 /** The WAL of the source changes while a promotion is under way. The tests follow each other. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/shell.js';
 import { allNotes, followNotes, writeNote } from './notes.js';
-import { TwoSites } from './two-sites.js';
+import { TwoSites, type SiteName } from './two-sites.js';
 
 vi.setConfig({ testTimeout: 20 * 60_000, hookTimeout: 10 * 60_000 });
 
@@ -16,36 +17,69 @@ afterAll(async () => {
   await sites.close();
 });
 
-/** The primary is down while the last WAL is archived, and returns with more. @returns the output of the undo */
-async function undoAfterReturn(name: string, { isMarked = true } = {}): Promise<string> {
+/** The primary is down while the last WAL is archived, and returns with more. @returns its container */
+async function returnWithMoreWal(name: string, { isMarked = true } = {}): Promise<string> {
   await sites.killAfter('demotion.:', 'west', 'promote');
   await writeNote(sites, 'east', `before ${name}`);
   const primary = await sites.stopDemoted('east');
   if (!isMarked) await docker('exec', primary, 'rm', '/var/lib/postgresql/cluster/demoted');
-  await docker('kill', primary);
+  await archiveWithout(primary);
+  return primary;
+}
+
+async function archiveWithout(server: string): Promise<void> {
+  await docker('kill', server);
   await sites.killAfter('demotion archive', 'west', 'promote');
-  await docker('start', primary);
+  await docker('start', server);
+}
+
+/** @returns its output */
+async function undo(name: string): Promise<string> {
   const output = await sites.must('west', 'promote', '--undo');
   await writeNote(sites, 'east', `after ${name}`);
   expect(await sites.sql('east', allNotes)).toContain(`before ${name} after ${name}`);
   return output;
 }
 
+async function awaitStatus(site: SiteName, part: string): Promise<void> {
+  const status = async () => (await sites.command(site, 'status')).output;
+  await eventually(`the status of ${site} to say "${part}"`, status, (text) => text.includes(part), 120_000);
+}
+
 it.each([
   ['has been demoted', true],
   ['has missed the demotion', false],
 ])('an undo leaves no gap in the archive, when a primary with more WAL returns that %s', async (name, isMarked) => {
-  expect(await undoAfterReturn(name, { isMarked })).not.toContain('warning');
+  await returnWithMoreWal(name, { isMarked });
+  expect(await undo(name)).not.toContain('warning');
   await sites.archive('east');
   await sites.awaitAnswer('west', allNotes, await sites.sql('east', allNotes));
   await sites.must('east', 'verify');
 });
 
-it('an undo warns of the gap if a paused failover needs that primary, and its advice brings every row', async () => {
+it('an undo that takes archived WAL back does not claim that the standby cluster follows', async () => {
+  const primary = await sites.app.primary(sites.prefix('east'));
+  await sites.killAfter('demotion.:', 'west', 'promote');
+  await writeNote(sites, 'east', 'before longer');
+  await sites.killAfter('demotion archive', 'west', 'promote');
+  await sites.awaitAnswer('west', "select count(*) from notes where text = 'before longer'", '1');
+  await archiveWithout(primary);
+  expect(await undo('longer')).toContain('must be restored again');
+  await sites.archive('east');
+  await awaitStatus('west', 'it must be restored again');
+  // from the backup before the undo, so the archive has no gap
+  await sites.must('west', 'follow');
+  await sites.awaitAnswer('west', allNotes, await sites.sql('east', allNotes));
+});
+
+it('an interrupted undo records the gap if a paused failover needs that primary, and a backup follows by itself', async () => {
   await sites.sql('east', "select pgraft_set_config('failover_enabled', 'false')");
-  expect(await undoAfterReturn('paused')).toContain('so the archive may have a gap');
+  const primary = await returnWithMoreWal('paused');
+  await sites.killAfter(`${primary} .*demotion lift`, 'west', 'promote', '--undo');
+  const output = await undo('paused');
   await sites.sql('east', "select pgraft_set_config('failover_enabled', 'true')");
-  await sites.must('east', 'backup');
+  await awaitStatus('east', 'Before a gap');
+  expect(output).toContain('counts as a gap in the archive');
   await sites.must('west', 'follow', '--again');
   await sites.awaitAnswer('west', allNotes, await sites.sql('east', allNotes));
 });

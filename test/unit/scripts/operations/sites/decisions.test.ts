@@ -6,6 +6,7 @@ import { electionOf, endOf, newestOf } from '../../../../../scripts/operations/s
 import { canBeginAgain, chooseDonor } from '../../../../../scripts/operations/sites/form-group.js';
 import { forcedText } from '../../../../../scripts/operations/sites/promote.js';
 import { siteRefusal } from '../../../../../scripts/operations/sites/rules.js';
+import { forkAfter } from '../../../../../scripts/operations/sites/undo-gap.js';
 
 const backup = { s3: { bucket: 'backups', endpoint: 's3.example.com' } };
 const standby = { backup, standbyOf: { cluster: 'east' } };
@@ -73,6 +74,19 @@ describe("the end of a demoted cluster's WAL", () => {
       late: [{ id: 1 }],
     });
     expect(late(server(2, 5, '0/800'), server(3, 5, '0/700', 'doubtful'))).toEqual([]);
+  });
+
+  it.each([
+    ['before it', '0/2FFFFF0', false],
+    ['at it', '0/3000800', false],
+    ['later in its segment', '0/3FFFFF8', false],
+    ['in the next segment', '0/4000000', true],
+    ['at an unknown place', '0/0', undefined],
+  ])('tells whether a gap follows, when the next timeline forks %s', (_, fork, leavesGap) => {
+    const promotions = `# a comment\n2 5 0/1000000 1 1\n3 10 ${fork} 2 2\n4 11 0/9000000 3 1\n`;
+    expect(forkAfter({ term: 5, lsn: '0/3000800' }, { promotions, segmentBytes: 2 ** 24 })).toEqual(
+      leavesGap === undefined ? undefined : { timeline: 3, leavesGap },
+    );
   });
 
   it('is that of the others when its server has failed since', () => {
