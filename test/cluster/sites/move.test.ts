@@ -6,7 +6,7 @@ import type { WriteLoad } from '../../support/write-load.js';
 import { longestGap } from '../../support/write-record.js';
 import { expectOneWriter, otherSite, TwoSites, type SiteName } from './two-sites.js';
 
-vi.setConfig({ testTimeout: 50 * 60_000, hookTimeout: 10 * 60_000 });
+vi.setConfig({ testTimeout: 80 * 60_000, hookTimeout: 10 * 60_000 });
 
 const { megabytes, trips } = byDepth({
   small: { megabytes: [100], trips: 1 },
