@@ -1,9 +1,8 @@
 /** The WAL of the source changes while a promotion is under way. The tests follow each other. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/shell.js';
 import { allNotes, followNotes, writeNote } from './notes.js';
-import { TwoSites, type SiteName } from './two-sites.js';
+import { TwoSites } from './two-sites.js';
 
 vi.setConfig({ testTimeout: 20 * 60_000, hookTimeout: 10 * 60_000 });
 
@@ -41,11 +40,6 @@ async function undo(name: string): Promise<string> {
   return output;
 }
 
-async function awaitStatus(site: SiteName, part: string): Promise<void> {
-  const status = async () => (await sites.command(site, 'status')).output;
-  await eventually(`the status of ${site} to say "${part}"`, status, (text) => text.includes(part), 120_000);
-}
-
 it.each([
   ['has been demoted', true],
   ['has missed the demotion', false],
@@ -66,7 +60,7 @@ it('an undo that takes archived WAL back does not claim that the standby cluster
   await archiveWithout(primary);
   expect(await undo('longer')).toContain('must be restored again');
   await sites.archive('east');
-  await awaitStatus('west', 'it must be restored again');
+  await sites.awaitStatus('west', 'it must be restored again');
   // from the backup before the undo, so the archive has no gap
   await sites.must('west', 'follow');
   await sites.awaitAnswer('west', allNotes, await sites.sql('east', allNotes));
@@ -78,7 +72,7 @@ it('an interrupted undo records the gap if a paused failover needs that primary,
   await sites.killAfter(`${primary} .*demotion lift`, 'west', 'promote', '--undo');
   const output = await undo('paused');
   await sites.sql('east', "select pgraft_set_config('failover_enabled', 'true')");
-  await awaitStatus('east', 'Before a gap');
+  await sites.awaitStatus('east', 'Before a gap');
   expect(output).toContain('counts as a gap in the archive');
   await sites.must('west', 'follow', '--again');
   await sites.awaitAnswer('west', allNotes, await sites.sql('east', allNotes));

@@ -6,7 +6,7 @@ import { namesAskedFor, namesPrinted } from '../../support/metric-names.js';
 import { expressions } from '../../support/monitoring-files.js';
 import { docker } from '../../support/shell.js';
 import { checksumsIn } from '../disaster/site.js';
-import { allNotes, writeNote } from './notes.js';
+import { allNotes, createNotes, writeNote } from './notes.js';
 import { TwoSites } from './two-sites.js';
 
 vi.setConfig({ testTimeout: 20 * 60_000, hookTimeout: 10 * 60_000 });
@@ -52,7 +52,7 @@ async function abandonCommit(isArchived: boolean): Promise<void> {
 
 beforeAll(async () => {
   sites = await TwoSites.open({ postgresSettings: settings });
-  await sites.sql('east', 'create table notes (id serial, text text)');
+  await createNotes(sites);
   await sites.mustDeploy('west', { ...sites.standby('west'), nodes: 2 });
 });
 afterAll(async () => {

@@ -1,7 +1,6 @@
 /** A promotion that is interrupted, and then meets another fault. The tests follow each other. */
 import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { eventually } from '../../support/eventually.js';
 import { major } from '../../support/postgres-version.js';
 import { docker } from '../../support/shell.js';
 import { allNotes, followNotes, writeNote } from './notes.js';
@@ -60,8 +59,7 @@ it('is finished with a gap in the archive, and when a server with more WAL retur
   await sites.store.join(sites.prefix('east'));
   const push = `pgbackrest --stanza=pgraft --no-archive-async archive-push /var/lib/postgresql/${major}/main/pg_wal/${segment}`;
   await docker('exec', primary, 'sh', '-c', push);
-  const status = async () => (await sites.command('west', 'status')).output;
-  await eventually('the gap to be named', status, (text) => text.includes('WAL segment'), 180_000);
+  await sites.awaitStatus('west', 'WAL segment', 180_000);
 
   await docker('kill', primary);
   await sites.killAfter('demotion archive', 'west', 'promote');

@@ -174,6 +174,11 @@ export class TwoSites {
     );
   }
 
+  async awaitStatus(site: SiteName, part: string, deadline = 120_000): Promise<void> {
+    const status = async () => (await this.command(site, 'status')).output;
+    await eventually(`the status of ${site} to say "${part}"`, status, (text) => text.includes(part), deadline);
+  }
+
   /** Clients with the servers of both sites in their URL, and one that stays with each server. */
   async beginWrites(): Promise<WriteLoad> {
     const [east, west] = [readUrl(await this.url('east')), readUrl(await this.url('west'))];
