@@ -73,9 +73,15 @@ export function queryOf(live: Live, endpoint: Endpoint): Query {
   return queryAt(endpoint, (options) => openClusterSql(live.docker, live.prefix, password, options));
 }
 
+/** A query for the primary, if there is one now. */
+export async function findPrimary(live: Live): Promise<Query | undefined> {
+  const endpoint = primaryOf(await readExistingCluster(live, { askEntryPoint: false }))?.endpoint;
+  return endpoint && queryOf(live, endpoint);
+}
+
 /** A query for the primary. @throws UserError when there is none for half a minute */
 export async function awaitPrimary(live: Live): Promise<Query> {
-  return awaitServer(live, async () => primaryOf(await readExistingCluster(live, { askEntryPoint: false })));
+  return awaitServer(live, async () => findPrimary(live));
 }
 
 /** Like awaitPrimary(), but any server of a standby cluster will do. */
@@ -84,14 +90,14 @@ export async function awaitReader(live: Live): Promise<Query> {
     entryPoint?.asked === true && entryPoint.state.follow?.replayed !== undefined;
   return awaitServer(live, async () => {
     const view = await readExistingCluster(live);
-    return primaryOf(view) ?? view.nodes.find(follows);
+    const endpoint = (primaryOf(view) ?? view.nodes.find(follows))?.endpoint;
+    return endpoint && queryOf(live, endpoint);
   });
 }
 
-async function awaitServer(live: Live, find: () => Promise<NodeView | undefined>): Promise<Query> {
+async function awaitServer(live: Live, find: () => Promise<Query | undefined>): Promise<Query> {
   const probe = async () => {
-    const endpoint = (await find())?.endpoint;
-    const query = endpoint && queryOf(live, endpoint);
+    const query = await find();
     return query === undefined ? notYet('no server accepts writes') : found(query);
   };
   const fix = `${commandName('status')} tells why; run this again when one does`;

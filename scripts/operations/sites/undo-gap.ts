@@ -2,7 +2,7 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { Live } from '../../access/open.js';
 import type { Demotion } from '../../access/site.js';
-import { awaitPrimary } from '../../catalog/session.js';
+import { findPrimary } from '../../catalog/session.js';
 import { messageOf } from '../../lib/errors.js';
 import { positionOf } from '../../lib/lsn.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
@@ -55,7 +55,8 @@ export function forkAfter(end: End, { promotions, segmentBytes }: Wal): Fork | u
  */
 export async function recordGap(end: End, live: Live): Promise<boolean> {
   const record = async () => {
-    const query = await awaitPrimary(live);
+    const query = await findPrimary(live);
+    if (query === undefined) return notYet('no server accepts writes');
     const [wal] = await query<Wal>(walSql);
     const fork = wal && forkAfter(end, wal);
     if (fork === undefined) return notYet('the primary has not saved it');
