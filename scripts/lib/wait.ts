@@ -74,11 +74,12 @@ export async function waitUntil<T>(
   let moved: number | undefined;
   const limit = () => Math.max(given(), moved === undefined ? 0 : moved - start + stallTimeout);
   const report = throttledProgress(what, start, progress);
+  let seen: string | undefined;
   for (;;) {
     const left = Math.max(limit() - (clock.now() - start), 0);
-    const result = await probeOnce(probe, left + grace);
+    const result = await probeOnce(probe, left + grace, seen);
     if (result.done) return result.value;
-    const { seen } = result;
+    seen = result.seen;
     const waited = clock.now() - start;
     const hindrance = persistent(result.hindrances ?? [], clock.now());
     if (hindrance !== undefined) {
@@ -96,9 +97,14 @@ export async function waitUntil<T>(
   }
 }
 
-async function probeOnce<T>(probe: () => Promise<ProbeResult<T>>, limit: number): Promise<ProbeResult<T>> {
+/** @param seen by the probe before: the last one has little time, and being cut off tells nothing of the cause */
+async function probeOnce<T>(
+  probe: () => Promise<ProbeResult<T>>,
+  limit: number,
+  seen?: string,
+): Promise<ProbeResult<T>> {
   try {
-    return await within(limit, 'the probe', probe());
+    return await within(limit, seen === undefined ? 'the probe' : `${seen}; then the probe`, probe());
   } catch (error) {
     if (error instanceof UserError) throw error;
     return notYet(messageOf(error));

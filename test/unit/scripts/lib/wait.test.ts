@@ -50,6 +50,14 @@ describe('waitUntil', () => {
     );
   });
 
+  it('keeps the last answer when the deadline cuts off the probe after it', async () => {
+    let looks = 0;
+    const probe = () => (++looks === 1 ? Promise.resolve(notYet('starting')) : new Promise<never>(() => undefined));
+    await expect(waitUntil('it', probe, { deadline: 50, fix, clock: fakeClock() })).rejects.toThrow(
+      'last seen: starting; then the probe did not answer within 2000 ms; look at the server',
+    );
+  });
+
   it('stops immediately at an error that waiting cannot fix', async () => {
     const clock = fakeClock();
     const probe = () => Promise.reject(new UserError('the volume is lost'));
