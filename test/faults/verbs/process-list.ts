@@ -14,14 +14,17 @@ interface Listed {
 /** Younger processes may be passing ones, such as a login. */
 const lasting = 2;
 
+/** Without zombies: they have ended, and only wait for their parent. */
 async function list(server: Victim): Promise<Listed[]> {
-  const lines = await server.exec('ps', '-e', '--sort=pid', '-o', 'pid=,ppid=,etimes=,args=');
-  return [...lines.matchAll(/^ *(\d+) +(\d+) +(\d+) (.*)$/gm)].map(([, pid = '', parent = '', age, command = '']) => ({
-    pid,
-    parent,
-    age: Number(age),
-    command,
-  }));
+  const lines = await server.exec('ps', '-e', '--sort=pid', '-o', 'pid=,ppid=,etimes=,state=,args=');
+  return [...lines.matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ] (.*)$/gm)].map(
+    ([, pid = '', parent = '', age, command = '']) => ({
+      pid,
+      parent,
+      age: Number(age),
+      command,
+    }),
+  );
 }
 
 /** The same on every server. Clients' sessions share one name, and so do the WAL senders. */
