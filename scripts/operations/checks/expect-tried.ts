@@ -119,8 +119,8 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
     // the quickest trial comes first
     expectNone(await tryStore(cluster, tools));
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
-    if (cluster.poolers !== undefined) await buildCompanionImage('pooler', tools);
-    if (exportersOf(cluster).length > 0) await buildCompanionImage('exporter', tools);
+    if (cluster.poolers !== undefined) await buildCompanionImage(cluster.prefix, 'pooler', tools);
+    if (exportersOf(cluster).length > 0) await buildCompanionImage(cluster.prefix, 'exporter', tools);
     await report.step(trialTitle, async () => {
       expectNone(await trySettings(cluster, tools));
     });

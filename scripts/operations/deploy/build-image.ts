@@ -1,4 +1,6 @@
 /** Builds the images with the docker command, copies them to the other machines, and reports progress. */
+import { join } from 'node:path';
+import { withLock } from '../../../base/lock.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import {
   buildOptionsOf,
@@ -11,7 +13,7 @@ import {
 } from '../../../cluster/image-tag.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { messageOf, UserError } from '../../lib/errors.js';
-import { programDirectory, projectDirectory } from '../../lib/paths.js';
+import { clusterDirectory, programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { deployedObjects } from '../../state/terraform-state.js';
 import { quote, required } from '../../lib/shell.js';
@@ -23,6 +25,8 @@ import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
 
+/** Seconds to wait for the build of another hook. */
+const patience = 3_600;
 /** How many lines of a failed build are shown. */
 const shownLines = 40;
 /** How Docker's builders, the classic one and BuildKit, announce a step. */
@@ -62,11 +66,12 @@ export async function rebuildDeployedImage({ prefix, server }: HookCluster, tool
   if (deployed.some(({ name }) => name === server.image)) await buildImage(server, tools);
 }
 
-/** Like buildImage, for the pooler or the exporter. */
-export async function buildCompanionImage(companion: Companion, tools: BuildTools): Promise<void> {
+/** Like buildImage, for the pooler or the exporter. Several hooks call it at once, and the first does the work. */
+export async function buildCompanionImage(prefix: string, companion: Companion, tools: BuildTools): Promise<void> {
   const image = companionTag(companion, programDirectory);
   const context = companionContext(companion, programDirectory);
-  await provide(`the ${companion}'s image`, { image, context, options: [] }, tools);
+  const work = async () => provide(`the ${companion}'s image`, { image, context, options: [] }, tools);
+  await withLock(join(clusterDirectory(prefix), `${companion}-image.lock`), work, () => undefined, patience);
 }
 
 /**

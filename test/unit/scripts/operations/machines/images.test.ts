@@ -1,8 +1,10 @@
+import { readFileSync, rmSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Machine } from '../../../../../cluster/hosts.js';
 import { Engine } from '../../../../../scripts/access/engine.js';
+import { clusterDirectory } from '../../../../../scripts/lib/paths.js';
 import { isFree } from '../../../../../scripts/preflight/guards.js';
-import { buildImage } from '../../../../../scripts/operations/deploy/build-image.js';
+import { buildCompanionImage, buildImage } from '../../../../../scripts/operations/deploy/build-image.js';
 import { tryPorts } from '../../../../../scripts/operations/machines/try-ports.js';
 import { releasePorts, takePorts } from '../../../../support/ports.js';
 import { clusterOn, machinesIn, threeMachines } from '../../fake-machines.js';
@@ -24,6 +26,21 @@ describe('the image on the machines', () => {
     expect([machines.ran('build'), machines.ran('tag')]).toEqual([[1], [2, 3]]);
     expect(new Set([1, 2, 3].map((id) => machines.read(id, 'image'))).size).toBe(1);
     expect(await provide(machines)).toEqual([]);
+  });
+
+  it.each(['pooler', 'exporter'] as const)('of the %s is built once for hooks that run at once', async (companion) => {
+    const prefix = `pgtest-images-${process.pid}`;
+    onTestFinished(() => {
+      rmSync(clusterDirectory(prefix), { recursive: true, force: true });
+    });
+    const machines = new ScriptedMachines(threeMachines).put('down', [0]);
+    const tools = {
+      docker: machines.docker,
+      report: silentReport(),
+      local: new Engine('Docker', machines.transport(0)),
+    };
+    await Promise.all([1, 2].map(async () => buildCompanionImage(prefix, companion, tools)));
+    expect(readFileSync(machines.file(1, 'calls'), 'utf8').match(/^build/gm)).toHaveLength(1);
   });
 
   it('comes from a machine that has it, even a leaving one, before the local engine', async () => {
