@@ -87,7 +87,9 @@ describe('web-application', () => {
     return Number(/^visit (\d+)\n$/.exec(answer)?.[1]);
   };
 
-  it('counts its visits, also while the primary is killed and the cluster grows', async () => {
+  const fourRuns = { timeout: 10 * 60_000 };
+
+  it('counts its visits, also while the primary is killed and the cluster grows', fourRuns, async () => {
     const checkout = checkOut('web-application');
     await cdktf(checkout, 'deploy');
     // asked inside: Docker's proxy accepts a connection before the application listens, and fetch() may never return from it
