@@ -1,8 +1,6 @@
 /** Brings an access policy into force on the servers and the poolers. It can be interrupted and repeated. */
-import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { withoutLost } from '../../../cluster/hosts.js';
-import { withLock } from '../../../base/lock.mjs';
 import { accessPolicySchema, hasRules, noRules, rangesOf, type AccessPolicy } from '../../../cluster/access.js';
 import { common, covers } from '../../../cluster/address-ranges.js';
 import { containerName } from '../../../cluster/topology.js';
@@ -10,7 +8,7 @@ import { answering, answeringObjects, type ClusterObjects } from '../../access/d
 import type { Live } from '../../access/open.js';
 import { askAccess, type HeldAccess, type StoredAccess } from '../../access/server-access.js';
 import { serverVolumes } from '../../access/server-volumes.js';
-import { clusterDirectory } from '../../lib/paths.js';
+import { withStepLock } from '../../lib/step-lock.js';
 import { readPoolerOrigin } from './pooler-origin.js';
 import { expectNone, poolerText, sendToPoolers, sendToServers, serverText } from './send.js';
 import type { PoolerOrigin } from './server-rules.js';
@@ -80,7 +78,7 @@ export async function refreshAccess(cluster: Cluster): Promise<void> {
 /** The hooks of the roles and of the poolers run at once. */
 async function locked<T>({ prefix, docker }: Cluster, work: (objects: ClusterObjects) => Promise<T>): Promise<T> {
   const run = async () => work(await answeringObjects(prefix, docker));
-  return withLock(join(clusterDirectory(prefix), 'access.lock'), run, () => undefined);
+  return withStepLock(prefix, 'access', run);
 }
 
 async function survey({ prefix, docker }: Cluster, objects: ClusterObjects, servers?: readonly string[]) {

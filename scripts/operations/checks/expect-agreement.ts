@@ -4,13 +4,11 @@
  * The servers are compared if one still has an image that could leave them different, or if they disagreed at the last
  * verification. The first hook of a deploy does the work, and the others use its result.
  */
-import { join } from 'node:path';
-import { withLock } from '../../../base/lock.mjs';
 import { noCancellation } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
-import { clusterDirectory } from '../../lib/paths.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
+import { withStepLock } from '../../lib/step-lock.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import { newestTerm } from '../../access/view.js';
@@ -65,7 +63,7 @@ export async function expectAgreement(live: Live, report: Report, { declared, re
       refuseUnlessAgreed(await verifyCluster(live, options), declared);
     });
   };
-  await withLock(join(clusterDirectory(live.prefix), 'verify.lock'), check, () => undefined, comparisonLimit / 1000);
+  await withStepLock(live.prefix, 'verify', check, comparisonLimit / 1000);
 }
 
 /**

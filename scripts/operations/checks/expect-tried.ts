@@ -4,17 +4,16 @@
  * Terraform cannot express this order: it destroys dependent servers before it changes a resource (decision 0002). So
  * every hook that precedes a change to a server calls this. The first caller does the work, and the others wait.
  */
-import { join } from 'node:path';
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { exportersOf } from '../../../cluster/topology.js';
-import { withLock } from '../../../base/lock.mjs';
 import { changeRecord, recordMachines } from '../../state/deploy-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';
-import { clusterDirectory, projectDirectory } from '../../lib/paths.js';
+import { projectDirectory } from '../../lib/paths.js';
 import { openReport } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
+import { withStepLock } from '../../lib/step-lock.js';
 import { openDocker } from '../../access/docker.js';
 import { refreshSecrets } from '../../access/recover-secrets.js';
 import { spreadServerRecords } from '../../access/server-records.js';
@@ -43,7 +42,6 @@ import { checkMachines } from '../machines/preflight.js';
 import { endsOf, tryPorts } from '../machines/try-ports.js';
 import { recordVersion, refuseNewerCluster } from '../version.js';
 
-const quiet = () => undefined;
 /** Seconds to wait for the first caller to build and try the image. */
 const patience = 3_600;
 
@@ -55,8 +53,9 @@ export async function expectTried(
   const { prefix } = cluster;
   const settings = trialHash(cluster);
   const run = ownerOfRun();
-  await withLock(
-    join(clusterDirectory(prefix), 'trial.lock'),
+  await withStepLock(
+    prefix,
+    'trial',
     async () => {
       const { tried } = readRecord(recordPath(projectDirectory, prefix));
       if (tried?.settings === settings && tried.run?.pid === run.pid && tried.run.started === run.started) {
@@ -74,7 +73,6 @@ export async function expectTried(
         throw error;
       }
     },
-    quiet,
     patience,
   );
 }

@@ -1,11 +1,9 @@
 /** Configures poolers while a deploy is under way, so that their clients need not wait for its end. */
-import { join } from 'node:path';
-import { withLock } from '../../../base/lock.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hostForCompanions, type ClusterObjects } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
-import { clusterDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
+import { withStepLock } from '../../lib/step-lock.js';
 import { readPoolerState } from '../../status/sidecars.js';
 import { passiveSite } from '../sites/rules.js';
 import { configurePoolers } from './companions.js';
@@ -17,7 +15,7 @@ const deadline = 10_000;
 
 /** Of two hooks that each give the poolers' role a password, one would lock out the other's poolers. */
 export async function withPoolersLocked<T>(prefix: string, work: () => Promise<T>): Promise<T> {
-  return withLock(join(clusterDirectory(prefix), 'poolers.lock'), work, () => undefined, patience);
+  return withStepLock(prefix, 'poolers', work, patience);
 }
 
 /** Their role gets its password by SQL. */

@@ -1,6 +1,4 @@
 /** Builds the images with the docker command, copies them to the other machines, and reports progress. */
-import { join } from 'node:path';
-import { withLock } from '../../../base/lock.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import {
   buildOptionsOf,
@@ -13,10 +11,11 @@ import {
 } from '../../../cluster/image-tag.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { messageOf, UserError } from '../../lib/errors.js';
-import { clusterDirectory, programDirectory, projectDirectory } from '../../lib/paths.js';
+import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { deployedObjects } from '../../state/terraform-state.js';
 import { quote, required } from '../../lib/shell.js';
+import { withStepLock } from '../../lib/step-lock.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
 import type { Build, Engine } from '../../access/engine.js';
 import { architectureOf, copyImage, localSource } from '../machines/copy-image.js';
@@ -71,7 +70,7 @@ export async function buildCompanionImage(prefix: string, companion: Companion, 
   const image = companionTag(companion, programDirectory);
   const context = companionContext(companion, programDirectory);
   const work = async () => provide(`the ${companion}'s image`, { image, context, options: [] }, tools);
-  await withLock(join(clusterDirectory(prefix), `${companion}-image.lock`), work, () => undefined, patience);
+  await withStepLock(prefix, `${companion}-image`, work, patience);
 }
 
 /**

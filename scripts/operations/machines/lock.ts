@@ -2,14 +2,15 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { ownerOf, withLock } from '../../../base/lock.mjs';
+import { ownerOf } from '../../../base/lock.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { Docker } from '../../access/docker.js';
 import { openEngines, type Engines } from '../../access/engines.js';
 import { UserError } from '../../lib/errors.js';
-import { clusterDirectory, programDirectory } from '../../lib/paths.js';
+import { programDirectory } from '../../lib/paths.js';
 import { isTearingDown, terraformOfRun } from '../../lib/processes.mjs';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
+import { withStepLock } from '../../lib/step-lock.js';
 import { holdCluster, isLockUnusable } from './hold-lock.js';
 import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
 import { holderHere } from './lock-container.js';
@@ -62,7 +63,7 @@ export async function holdMachinesForRun({ prefix, machines }: HookCluster, dock
     const what = isTearingDown(terraformOfRun()) ? 'a destroy' : 'a deploy';
     await startKeeper({ prefix, machines, holder: holderHere(what, ownerOfRun()) });
   };
-  await withLock(join(clusterDirectory(prefix), 'machines.lock'), hold, () => undefined);
+  await withStepLock(prefix, 'machines', hold);
 }
 
 /** The keeper outlives this hook. It has none of the hook's pipes, for whose end Terraform waits. */
