@@ -17,6 +17,7 @@ import { ensureEmbedded } from '../../setup/embedded.mjs';
 import { readEnvFile, updateEnvFile } from '../../base/env-file.mjs';
 import { objectsWith, removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
 import { ensureImage } from './image.js';
+import { inheritedVariables } from './inherited-variables.js';
 import { releasePorts, takeAll } from './ports.js';
 import { major } from './postgres-version.js';
 import { dockerLines, mustRun, run, runScript, type Ended, type RunOptions } from './shell.js';
@@ -181,7 +182,7 @@ export class ClusterProject {
   }
 
   #environment(): NonNullable<RunOptions['env']> {
-    const inherited = Object.entries(process.env).filter(([name]) => !/^PGRAFT_(?!TEST_PACKAGES$)/.test(name));
+    const inherited = inheritedVariables();
     return { ...Object.fromEntries(inherited), NO_COLOR: '1', CHECKPOINT_DISABLE: '1', ...this.variables };
   }
 

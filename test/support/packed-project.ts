@@ -21,6 +21,7 @@ import {
   registryAddresses,
   registryVersion,
 } from '../../base/docker-provider.mjs';
+import { inheritedVariables } from './inherited-variables.js';
 import { mustRun } from './shell.js';
 
 const repository = join(import.meta.dirname, '..', '..');
@@ -55,7 +56,7 @@ export function anotherCheckout(directory: string, name: string): string {
 
 /** What a shell of such a user has, beside what all have. Without the registry, Terraform is given a mirror. */
 export function userEnvironment(directory: string): Record<string, string | undefined> {
-  const inherited = Object.entries(process.env).filter(([name]) => !/^(PGRAFT_|npm_|NODE_ENV$|INIT_CWD$)/.test(name));
+  const inherited = inheritedVariables().filter(([name]) => !/^(npm_|NODE_ENV$|INIT_CWD$)/.test(name));
   const mirror = loadSettings(repository).dockerProvider === 'embedded' ? embeddedAsReal(directory) : condaMirror();
   const configuration = join(directory, 'terraform.rc');
   if (mirror !== undefined)

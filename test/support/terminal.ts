@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { endGroup } from '../../base/subprocess.mjs';
 import { closely, eventually } from './eventually.js';
+import { inheritedVariables } from './inherited-variables.js';
 
 export interface Terminal {
   /** Everything that came so far, control sequences included. */
@@ -28,7 +29,7 @@ export const ctrlC = '\x03';
 /** Run a shell command at a terminal of that size (script(1) has one). */
 export function openTerminal(command: string, { cwd, columns, rows, env }: TerminalOptions): Terminal {
   const sized = `stty cols ${columns} rows ${rows}; exec ${command}`;
-  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('PGRAFT_') && name !== 'NO_COLOR');
+  const inherited = inheritedVariables().filter(([name]) => name !== 'NO_COLOR');
   const child = spawn('script', ['--quiet', '--return', '--command', sized, '/dev/null'], {
     cwd,
     env: { ...Object.fromEntries(inherited), TERM: 'xterm', ...env },
