@@ -44,7 +44,8 @@ await_demoted() {
 archive_demoted() {
   local bytes position end timeline lsn name status job histories=("$data_dir/pg_wal/"*.history)
   local -a ends=() names=() jobs=()
-  { is_demoted && ! postgresql_runs && has_store; } || fail "this server is not demoted, or has no backup settings"
+  { is_demoted && has_store; } || fail "this server is not demoted, or has no backup settings"
+  stop_postgresql # a restart that was under way at the demotion starts it for a moment
   bytes="$(segment_size_of "$data_dir")" target_timeline="${histories[-1]: -16:8}"
   while read -r timeline lsn _; do
     [[ -z "$timeline" ]] || ends+=("$(printf '%08X' "$timeline") $(lsn_number "$lsn")")
