@@ -124,6 +124,7 @@ function waitingLeader(leader: NodeView | undefined): string {
 function nodeProblems(view: ClusterView, node: NodeView): string[] {
   const problem =
     processProblem(view, node) ??
+    silentRaftProblem(view, node) ??
     membershipProblem(view, node) ??
     roleProblem(node) ??
     pagesProblem(view, node) ??
@@ -132,7 +133,7 @@ function nodeProblems(view: ClusterView, node: NodeView): string[] {
 }
 
 function processProblem(view: ClusterView, node: NodeView): string | undefined {
-  const { container, docker, postgres, raft, entryPoint } = node;
+  const { container, docker, postgres, entryPoint } = node;
   const since = sincePhrase(view, node);
   if (node.unreachable === true) return unreachableProblem(view, node, since);
   const program = dockerFor(view, node.id);
@@ -162,8 +163,12 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
     }
     return `PostgreSQL does not answer${since}: ${postgres.problem}`;
   }
-  if (!raft.available) return isLost(node) ? lostProblem(view, node) : `Raft does not answer: ${whyNoRaft(node)}`;
   return undefined;
+}
+
+function silentRaftProblem(view: ClusterView, node: NodeView): string | undefined {
+  if (!node.postgres.accepting || node.raft.available) return undefined;
+  return isLost(node) ? lostProblem(view, node) : `Raft does not answer: ${whyNoRaft(node)}`;
 }
 
 /** ` (3.2 GiB so far)` while its data is copied, unless its own message tells. */

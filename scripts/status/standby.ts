@@ -55,9 +55,7 @@ export function standbyProblems(
   return view.nodes.flatMap((node) => {
     const facts = followFactsOf(node);
     const problem =
-      facts?.replayed === undefined
-        ? (facts?.fault ?? ofProcess(node) ?? 'it does not follow the source')
-        : followProblem(facts);
+      facts?.replayed === undefined ? (facts?.fault ?? ofProcess(node) ?? whyNoPosition(node)) : followProblem(facts);
     return problem === undefined ? [] : [`${node.container}: ${problem}`];
   });
 }
@@ -65,6 +63,13 @@ export function standbyProblems(
 export const afterDemotion =
   `for that cluster, ${commandName('promote')} finishes the promotion and ${commandName('promote', '--undo')} takes it back. ` +
   `Once it is finished, deploy this one with standbyOf, and run ${commandName('follow')}`;
+
+/** For a server whose PostgreSQL runs. On a busy machine, it or the entry point may just be too slow to answer. */
+function whyNoPosition({ entryPoint }: NodeView): string {
+  if (entryPoint?.asked === false) return `its lag is not known: ${entryPoint.problem}`;
+  if (entryPoint?.state.follow === undefined) return 'it does not follow the source';
+  return 'its lag is not known: PostgreSQL has not reported its replay position';
+}
 
 function followProblem({ problem, lag, delay }: FollowFacts): string | undefined {
   if (problem !== undefined) return problem;
@@ -87,7 +92,7 @@ export function sourceLine({ source = '', archive = '', delay = 0 }: StandbyView
 
 export function followText(node: NodeView): string {
   const { replayed, lag, commit } = followFactsOf(node) ?? {};
-  if (replayed === undefined) return 'serves no reads';
+  if (replayed === undefined) return node.postgres.accepting ? 'LSN and lag not known' : 'serves no reads';
   const last = commit === undefined ? '' : `, last commit ${momentText(commit * 1000)}`;
   return `LSN ${replayed}, lag ${lag === undefined ? 'not known' : durationText(lag)}${last}`;
 }

@@ -1,0 +1,43 @@
+import { expect, it } from 'vitest';
+import type { FollowFacts } from '../../../../scripts/access/follow-facts.js';
+import type { NodeAnswer } from '../../../../scripts/access/node-state.js';
+import type { NodeView } from '../../../../scripts/access/view.js';
+import { problemsOf } from '../../../../scripts/status/health.js';
+import { followText } from '../../../../scripts/status/standby.js';
+import { healthyView, state, withNode } from '../fakes.js';
+
+function following(facts: Partial<FollowFacts>): NodeAnswer {
+  const follow = { source: 'east', archive: 'east-1', delay: 0, ...facts };
+  return { asked: true, state: state({ phase: 'running', site: 'following', follow }) };
+}
+
+/** The problems of a standby cluster whose last server has these changes, and that server's line. */
+function statusWith(changes: Partial<NodeView>) {
+  const healthy = healthyView(3);
+  const nodes = healthy.nodes.map((node): NodeView => ({
+    ...node,
+    raft: { available: false, problem: 'pgraft is not running in this server' },
+    entryPoint: following({ replayed: '0/3000000', lag: 0 }),
+  }));
+  const view = withNode({ ...healthy, nodes }, 3, changes);
+  return { problems: problemsOf(view), line: view.nodes.map(followText).at(-1) };
+}
+
+it.each<[string, NodeAnswer]>([
+  ['no answer in 5s', { asked: false, problem: 'no answer in 5s' }],
+  ['PostgreSQL has not reported its replay position', following({})],
+])('a server that accepts connections has an unknown lag after: %s', (cause, entryPoint) => {
+  expect(statusWith({ entryPoint })).toEqual({
+    problems: [`pgraft-replica2: its lag is not known: ${cause}`],
+    line: 'LSN and lag not known',
+  });
+});
+
+it('a server that has stopped for a fault serves no reads', () => {
+  const fault = 'it must be restored again';
+  const postgres = { accepting: false, problem: 'connection refused' } as const;
+  expect(statusWith({ postgres, entryPoint: following({ fault }) })).toEqual({
+    problems: [`pgraft-replica2: ${fault}`],
+    line: 'serves no reads',
+  });
+});
