@@ -169,10 +169,12 @@ describe('steps', () => {
 });
 
 describe('stopping PostgreSQL', () => {
-  /** What a postmaster with these traps prints while it is stopped. */
-  function stop(traps: string): string {
-    const loop = 'echo ready; while :; do sleep 0.05; done';
-    node.program('postgres', `exec env --default-signal=INT,QUIT bash -c '${traps}; ${loop}'`);
+  /** What a postmaster prints while it is stopped. It is no shell, whose traps wait for the command that it runs. */
+  function stop(onInterrupt: string): string {
+    const postmaster = `const end = (how) => { console.log(how); process.exit(); };
+      process.on("SIGINT", () => { ${onInterrupt} }).on("SIGQUIT", () => end("immediate"));
+      console.log("ready"); setTimeout(() => {}, 60000)`;
+    node.program('postgres', `exec '${process.execPath}' -e '${postmaster}'`);
     const { status, stdout, stderr } = node.call(
       `out="$PGRAFT_ROOT/out"
       postgres >"$out" & postmaster_pid=$!
@@ -187,11 +189,11 @@ describe('stopping PostgreSQL', () => {
   }
 
   it('is fast when it obeys', () => {
-    expect(stop('trap "echo fast; exit" INT; trap "echo immediate; exit" QUIT')).toBe('ready\nfast\n');
+    expect(stop('end("fast")')).toBe('ready\nfast\n');
   });
 
   it('is immediate when it does not end in time', () => {
-    expect(stop('trap "" INT; trap "echo immediate; exit" QUIT')).toBe('ready\nimmediate\n');
+    expect(stop('')).toBe('ready\nimmediate\n');
   });
 });
 
