@@ -5,6 +5,7 @@ import { ClusterProject } from '../../support/cluster-project.js';
 import { condaEnvironment } from '../../support/conda.js';
 import { byDepth } from '../../support/depth.js';
 import { eventually } from '../../support/eventually.js';
+import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { blockIn } from '../../support/page-blocks.js';
 import { docker, mustRun, type Ended } from '../../support/shell.js';
 import { OldServer } from './old-server.js';
@@ -32,12 +33,13 @@ let application: Promise<Ended>;
 beforeAll(async () => {
   tools = join(await condaEnvironment('postgresql=17'), 'bin');
   const declared = JSON.parse(blockIn(page, 'Prepare', 'json')) as { roles: object; databases: { shop: object } };
-  const names = versions.flatMap((version) => [`dumped${version}`, `subscribed${version}`]);
+  const names = versions.flatMap((version) => [`dumped${version}`, `subscribed${version}`, `recopied${version}`]);
   const roles = JSON.stringify(declared.roles).replaceAll('["shop"]', JSON.stringify(names));
   const databases = Object.fromEntries(names.map((name) => [name, declared.databases.shop]));
   project = await ClusterProject.open({ roles: JSON.parse(roles), databases });
   await project.mustStart();
 }, timeout);
+showLogsOfFailed(() => project);
 afterAll(async () => {
   await (project as ClusterProject | undefined)?.close();
 });
@@ -76,6 +78,20 @@ async function failOver(): Promise<void> {
   const streaming = async () =>
     project.sqlAtPrimary("select count(*) from pg_stat_replication where state = 'streaming'");
   await eventually(`${primary} to stream`, streaming, (count) => count === '2', 120_000);
+}
+
+/** Waits until every table is copied, or the log has the error for which the page says to copy again. */
+async function outcomeOfCopy(database: string): Promise<string> {
+  const ask = async (text: string) => project.sqlAtPrimary(text, database);
+  const subscription = await ask('select distinct srsubid from pg_subscription_rel');
+  const gone = new RegExp(`replication slot "pg_${subscription}_sync_\\w+" does not exist`);
+  const outcome = async () => {
+    if ((await ask("select bool_and(srsubstate = 'r') from pg_subscription_rel")) === 't') return 'copied';
+    const { output } = await mustRun('docker', ['logs', project.container(await project.primary())]);
+    const failures = output.split('\n').filter((line) => line.includes('could not start WAL streaming'));
+    return failures.some((line) => gone.test(line)) ? 'a slot is gone' : 'copying';
+  };
+  return eventually('the copy to end', outcome, (found) => found !== 'copying', 240_000);
 }
 
 /** Writes as the application does, prints the outage, and compares the two databases. */
@@ -132,11 +148,29 @@ describe.each(versions)('a database of PostgreSQL %i', (version) => {
     const migration = 'set role shop; alter table visits add seen date; create table coupons (code text primary key)';
     await old.sql(`${migration}; insert into coupons values ('spring')`);
     await project.sqlAtPrimary(migration, database);
+    if ((await outcomeOfCopy(database)) === 'a slot is gone') await mustType(database, 'Copy again');
     await mustType(database, '2. Wait for the copy');
     await moreWrites();
     await failOver();
     await moreWrites();
     await mustType(database, '3. Cut over');
+    await expectMoved(database);
+    expect(await old.sql('select count(*) from pg_replication_slots')).toBe('0');
+  });
+
+  it("moves in by a second copy after a table's slot is gone", { timeout }, async () => {
+    const database = `recopied${version}`;
+    await mustType(database, '1. Subscribe');
+    await mustType(database, '2. Wait for the copy');
+    // what a failover leaves between the drop of the slot and the commit, which no test can time
+    const unfinished = `select pg_replication_origin_create('visits');
+      update pg_subscription_rel set srsubstate = 'f', srsublsn = null where srrelid = 'visits'::regclass;
+      update pg_replication_origin set roname = format('pg_%s_%s', srsubid, srrelid) from pg_subscription_rel
+       where roname = 'visits' and srsubstate = 'f'`;
+    await project.sqlAtPrimary(unfinished, database);
+    expect(await outcomeOfCopy(database)).toBe('a slot is gone');
+
+    for (const heading of ['Copy again', '2. Wait for the copy', '3. Cut over']) await mustType(database, heading);
     await expectMoved(database);
     expect(await old.sql('select count(*) from pg_replication_slots')).toBe('0');
   });
