@@ -127,6 +127,12 @@ describe.each(versions)('a database of PostgreSQL %i', (version) => {
   afterEach(async () => {
     await old.remove();
     await application;
+    // the next old server gets this address, and a failed test's subscription would take changes from its slot
+    const left = await project.sqlAtPrimary(
+      'select datname from pg_subscription join pg_database d on d.oid = subdbid',
+    );
+    for (const database of left.split('\n').filter(Boolean))
+      await project.sqlAtPrimary('alter subscription move disable', database);
   });
 
   it('moves in by dump', { timeout }, async () => {
