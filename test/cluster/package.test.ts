@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { objectsWith, removeAbandonedObjects, removeObjectsWith } from '../support/docker-objects.js';
 import { ensureImage } from '../support/image.js';
+import { inheritedVariables } from '../support/inherited-variables.js';
 import { releasePorts, takeAll } from '../support/ports.js';
 import { mustRun, run, type Ended } from '../support/shell.js';
 
@@ -37,7 +38,7 @@ afterAll(async () => {
 
 /** Settings and npm's own variables of whoever runs the tests do not count. */
 function environment(): Record<string, string | undefined> {
-  const inherited = Object.entries(process.env).filter(([name]) => !/^(PGRAFT_|npm_|NODE_ENV$)/.test(name));
+  const inherited = inheritedVariables().filter(([name]) => !/^(npm_|NODE_ENV$)/.test(name));
   return { ...Object.fromEntries(inherited), NO_COLOR: '1' };
 }
 

@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../../scripts/operations/members/rotate-key.js';
 import type { ClusterProject } from '../../support/cluster-project.js';
 import { eventually, happensWithin } from '../../support/eventually.js';
+import { inheritedVariables } from '../../support/inherited-variables.js';
 import { filesOf, filesWith, leaksIn, placesOf, ProcessWatch, type Places } from '../../support/leaks.js';
 import { readUrl } from '../../support/primary-connection.js';
 import { docker, mustRun, type Ended } from '../../support/shell.js';
@@ -198,7 +199,7 @@ export function secretsOfCluster(shared: () => ClusterProject): void {
 
     /** npm run rotate-key, killed with all its children as soon as it has said so. */
     async function killedAt(said: string): Promise<void> {
-      const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PGRAFT_')));
+      const env = Object.fromEntries(inheritedVariables());
       const args = ['scripts/run.mjs', 'rotate-key'];
       const child = spawn(process.execPath, args, { cwd: project.directory, env, detached: true, stdio: 'pipe' });
       const ended = once(child, 'close');
