@@ -167,7 +167,9 @@ async function findServing(
     ({ error }) => !(error instanceof UnreachableError) && error.message.includes('cannot be promoted'),
   );
   const serving = done.filter(({ value }) => value.replayed !== undefined);
-  const idle = done.filter((one) => !serving.includes(one)).map(({ container }) => `${container} serves no reads`);
+  const idle = done
+    .filter((one) => !serving.includes(one))
+    .map(({ container }) => `${container} has not reported its replay position`);
   const refusal = (cause: string) => new UserError(`cluster ${cluster.prefix} was not promoted: ${cause}`);
   if (faulty.length > 0) throw refusal(causesOf(faulty));
   if (serving.length < needed)
