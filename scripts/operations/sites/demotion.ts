@@ -18,7 +18,7 @@ import { archiveNow } from '../backups/make-backup.js';
 import { demotionFile, putBeside } from '../backups/store-files.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { settle } from '../deploy/settle.js';
-import { electionOf, endOf, newestOf } from './end-of-wal.js';
+import { electionOf, endOf } from './end-of-wal.js';
 import { causesOf, onEach, runStep } from './node-steps.js';
 import { recordGap } from './undo-gap.js';
 
@@ -172,15 +172,14 @@ export class Source {
     if (positions.failed.length > 0)
       throw new UserError(`every server of cluster ${prefix} has to answer: ${causesOf(positions.failed)}`);
     const lift = async ({ container }: Server) => runStep(container, ['demotion', 'lift'], docker);
-    const { electors, late } = electionOf(positions.done, demotion);
+    const { electors, others, late } = electionOf(positions.done, demotion);
     // one that was silent at the demotion has no mark
     await Promise.all(
       late.map(async ({ container }) => runStep(container, ['demotion', 'stop', demotion.target], docker)),
     );
-    // Its WAL is archived. If the others elected without it, the standby cluster would have to be restored again.
-    const newest = newestOf(electors, demotion);
+    await Promise.all(electors.map(lift));
+    const [newest] = electors;
     if (newest !== undefined) {
-      await lift(newest);
       const runs = async () => {
         const answer = await askState(docker, newest.container, deadlines.start);
         return answer.asked && answer.state.phase === 'running' ? found(true) : notYet('it does not run yet');
@@ -191,10 +190,11 @@ export class Source {
         clock,
       });
     }
-    await Promise.all(electors.map(lift));
-    // a paused failover, or an elector without a vote, needs them
-    if (late.length > 0) await awaitPrimary(this.live).catch(unlessRefusal);
-    await Promise.all(late.map(lift));
+    for (const group of [others, late].filter(({ length }) => length > 0)) {
+      // a paused failover, or an elector that fails, needs them
+      await awaitPrimary(this.live).catch(unlessRefusal);
+      await Promise.all(group.map(lift));
+    }
     // before the end is forgotten, so that an interrupted undo finds the gap again
     await this.#reportGap(demotion);
     await writeSite(prefix, docker, {});

@@ -28,7 +28,7 @@ function wholeOf(servers: readonly Stopped[]): End[] {
 export function newestOf(servers: readonly Stopped[], { voters }: Pick<Demotion, 'voters'>): End | undefined {
   const whole = wholeOf(servers);
   if (whole.filter(({ id }) => voters.includes(id)).length < majority(voters.length)) return undefined;
-  return whole.toSorted((one, other) => other.term - one.term || positionOf(other.lsn) - positionOf(one.lsn))[0];
+  return whole.toSorted(newestFirst)[0];
 }
 
 /**
@@ -43,18 +43,29 @@ export function endOf(servers: readonly Stopped[], demotion: Pick<Demotion, 'vot
   return isBeyond(giver, end) ? { ...giver, lsn: end.lsn } : giver;
 }
 
-/**
- * Who takes part in the election after an undo. The WAL of the `late` ones goes beyond the archive's copy of its segment, so as primary
- * they would leave a gap there. None is late if the others are no majority.
- */
-export function electionOf(
-  servers: readonly Stopped[],
-  demotion: Pick<Demotion, 'voters' | 'end'>,
-): { readonly electors: readonly Stopped[]; readonly late: readonly End[] } {
-  const { end } = demotion;
-  const late = wholeOf(servers).filter((server) => isBeyond(server, end) || server.term > (end?.term ?? Infinity));
-  const electors = servers.filter(({ id }) => !late.some((server) => server.id === id));
-  return newestOf(electors, demotion) === undefined ? { electors: servers, late: [] } : { electors, late };
+/** The servers, in the order in which an undo starts them. */
+interface Election {
+  /** A bare majority, the newest voter first. A larger group could elect without it, and abandon WAL that the archive has. */
+  readonly electors: readonly End[];
+  readonly others: readonly Stopped[];
+  /** Their WAL goes beyond the archive's copy of its segment, so as primary they would leave a gap there. None if a majority needs one. */
+  readonly late: readonly End[];
+}
+
+export function electionOf(servers: readonly Stopped[], demotion: Pick<Demotion, 'voters' | 'end'>): Election {
+  const { voters, end } = demotion;
+  const without = (some: readonly End[]) => servers.filter(({ id }) => !some.some((server) => server.id === id));
+  const beyond = wholeOf(servers).filter((server) => isBeyond(server, end) || server.term > (end?.term ?? Infinity));
+  const late = newestOf(without(beyond), demotion) === undefined ? [] : beyond;
+  const electors = wholeOf(without(late))
+    .filter(({ id }) => voters.includes(id))
+    .toSorted(newestFirst)
+    .slice(0, majority(voters.length));
+  return { electors, others: without([...electors, ...late]), late };
+}
+
+function newestFirst(one: End, other: End): number {
+  return other.term - one.term || positionOf(other.lsn) - positionOf(one.lsn);
 }
 
 function isBeyond({ term, lsn }: End, end: Demotion['end']): boolean {

@@ -38,6 +38,13 @@ async function refusal(site: SiteName, ...args: string[]): Promise<string> {
   return output;
 }
 
+/** Its next postmaster stands still for longer than an election takes. */
+async function delayStart(server: string): Promise<void> {
+  const postmaster = "--oldest --full '^postgres -D .* hot_standby=on$'";
+  const script = `until pkill -STOP ${postmaster}; do sleep 0.02; done; sleep 10; pkill -CONT ${postmaster}`;
+  await docker('exec', server, 'timeout', '120', 'sh', '-c', script);
+}
+
 beforeAll(async () => {
   sites = await TwoSites.open();
   await sites.sql('east', 'create table filler as select n, repeat(md5(n::text), 31) from generate_series(1, 90000) n');
@@ -49,7 +56,8 @@ afterAll(async () => {
   await sites.close();
 });
 
-it('is not undone while a server of the target is silent, and loses nothing when it is', async () => {
+it('is not undone while a server of the target is silent, and abandons no WAL when the old primary starts slowly', async () => {
+  const primary = await sites.app.primary(sites.prefix('east'));
   await sites.killAfter('demotion archive', 'west', 'promote');
   const silent = sites.server('west', 'replica2');
   await docker('stop', silent);
@@ -57,7 +65,9 @@ it('is not undone while a server of the target is silent, and loses nothing when
   expect([await writable('east'), await writable('west')]).toEqual([[], []]);
   await docker('start', silent);
   const acknowledged = load.acknowledged;
-  expect(await sites.must('west', 'promote', '--undo')).toContain('accepts writes again');
+  const [output] = await Promise.all([sites.must('west', 'promote', '--undo'), delayStart(primary)]);
+  expect(output).toContain('accepts writes again');
+  expect(await writable('east')).toEqual([primary]);
   await eventually(
     'a write',
     () => load.acknowledged,

@@ -76,6 +76,15 @@ describe("the end of a demoted cluster's WAL", () => {
     expect(late(server(2, 5, '0/800'), server(3, 5, '0/700', 'doubtful'))).toEqual([]);
   });
 
+  it('begins that election with a bare majority of voters, which cannot do without the newest', () => {
+    const servers = [server(1, 5, '0/700'), server(2, 5, '0/800'), server(3, 5, '0/900'), server(4, 5, '0/900')];
+    expect(electionOf(servers, { ...three, end: { id: 3, term: 5, lsn: '0/900' } })).toMatchObject({
+      electors: [{ id: 3 }, { id: 2 }],
+      others: [{ id: 1 }, { id: 4 }],
+      late: [],
+    });
+  });
+
   it.each([
     ['before it', '0/2FFFFF0', false],
     ['at it', '0/3000800', false],
