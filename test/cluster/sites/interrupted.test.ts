@@ -38,10 +38,10 @@ async function refusal(site: SiteName, ...args: string[]): Promise<string> {
   return output;
 }
 
-/** Its next postmaster stands still for longer than an election takes. */
-async function delayStart(server: string): Promise<void> {
-  const postmaster = "--oldest --full '^postgres -D .* hot_standby=on$'";
-  const script = `until pkill -STOP ${postmaster}; do sleep 0.02; done; sleep 10; pkill -CONT ${postmaster}`;
+/** Once the server accepts connections again, its Raft worker stands still for longer than an election takes. */
+async function stallRaft(server: string): Promise<void> {
+  const worker = "--full '^postgres: .* pgraft consensus'";
+  const script = `until pg_isready -q && pkill -STOP ${worker}; do sleep 0.1; done; sleep 15; pkill -CONT ${worker} || true`;
   await docker('exec', server, 'timeout', '120', 'sh', '-c', script);
 }
 
@@ -56,7 +56,7 @@ afterAll(async () => {
   await sites.close();
 });
 
-it('is not undone while a server of the target is silent, and abandons no WAL when the old primary starts slowly', async () => {
+it('is not undone while a server of the target is silent, and abandons no WAL when the old primary answers slowly', async () => {
   const primary = await sites.app.primary(sites.prefix('east'));
   await sites.killAfter('demotion archive', 'west', 'promote');
   const silent = sites.server('west', 'replica2');
@@ -65,7 +65,7 @@ it('is not undone while a server of the target is silent, and abandons no WAL wh
   expect([await writable('east'), await writable('west')]).toEqual([[], []]);
   await docker('start', silent);
   const acknowledged = load.acknowledged;
-  const [output] = await Promise.all([sites.must('west', 'promote', '--undo'), delayStart(primary)]);
+  const [output] = await Promise.all([sites.must('west', 'promote', '--undo'), stallRaft(primary)]);
   expect(output).toContain('accepts writes again');
   expect(await writable('east')).toEqual([primary]);
   await eventually(
