@@ -91,7 +91,8 @@ describe('a database moves in', () => {
     const topology = `create extension postgis_topology cascade; insert into spatial_ref_sys (srid) values (990001);
       select topology.CreateTopology('roads', 4326)`;
     await psql(oldUrl('maps'), topology);
-    await type(moveIn, ['Prepare', '1. Subscribe', '2. Wait for the copy', '3. Cut over'], from('maps'));
+    const steps = ['1. Subscribe', '2. Wait for the copy', '3. Stop the writes and compare', '4. Cut over'];
+    await type(moveIn, ['Prepare', ...steps], from('maps'));
     const facts =
       'select name, last_value, (select count(*) from spatial_ref_sys) from topology.topology, topology.topology_id_seq';
     expect(await project.sqlAtPrimary(facts, 'maps')).toBe(await psql(oldUrl('maps'), facts));

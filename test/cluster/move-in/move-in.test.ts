@@ -11,6 +11,7 @@ import { docker, mustRun, type Ended } from '../../support/shell.js';
 import { OldServer } from './old-server.js';
 
 const page = 'guide/move-in.md';
+const compare = '3. Stop the writes and compare';
 const versions = [15, 17];
 const scale = byDepth({ small: 1, full: 10 });
 const timeout = 10 * 60_000;
@@ -159,15 +160,24 @@ describe.each(versions)('a database of PostgreSQL %i', (version) => {
     await moreWrites();
     await failOver();
     await moreWrites();
-    await mustType(database, '3. Cut over');
+    await mustType(database, compare);
+    await mustType(database, '4. Cut over');
     await expectMoved(database);
     expect(await old.sql('select count(*) from pg_replication_slots')).toBe('0');
   });
 
-  it("moves in by a second copy after a table's slot is gone", { timeout }, async () => {
+  it("moves in by a second copy after rows differ and a table's slot is gone", { timeout }, async () => {
     const database = `recopied${version}`;
     await mustType(database, '1. Subscribe');
     await mustType(database, '2. Wait for the copy');
+    await old.sql("alter database shop set datestyle = 'German'");
+    const spoil = `delete from sales."Orders" where id = 1; update visits set hits = 1 where page = 'cart';
+      insert into pgbench_history select * from pgbench_history limit 1`;
+    await project.sqlAtPrimary(spoil, database);
+    const { status, stdout } = await type(database, compare);
+    const named = stdout.match(/(?<=^> )[^|]+/gm)?.sort();
+    expect([status, named]).toEqual([1, ['public.pgbench_history', 'public.visits', 'sales."Orders"']]);
+
     // what a failover leaves between the drop of the slot and the commit, which no test can time
     const unfinished = `select pg_replication_origin_create('visits');
       update pg_subscription_rel set srsubstate = 'f', srsublsn = null where srrelid = 'visits'::regclass;
@@ -176,7 +186,9 @@ describe.each(versions)('a database of PostgreSQL %i', (version) => {
     await project.sqlAtPrimary(unfinished, database);
     expect(await outcomeOfCopy(database)).toBe('a slot is gone');
 
-    for (const heading of ['Copy again', '2. Wait for the copy', '3. Cut over']) await mustType(database, heading);
+    for (const heading of ['Copy again', '2. Wait for the copy', compare, '4. Cut over'])
+      await mustType(database, heading);
+    await old.sql('alter database shop reset datestyle');
     await expectMoved(database);
     expect(await old.sql('select count(*) from pg_replication_slots')).toBe('0');
   });
