@@ -19,8 +19,8 @@ export async function leaveUnloggedFile(cluster: FaultCluster): Promise<FaultSer
   await whole(cluster, deadline);
   const primary = await cluster.primary();
 
-  // Without its WAL writer and background writer nothing flushes the WAL of an open transaction.
-  await primary.exec('pkill', '-STOP', '--full', '^postgres: .*(walwriter|background writer)');
+  // These flush the WAL of an open transaction. The checkpoint after the promotion is still writing pages.
+  await primary.exec('pkill', '-STOP', '--full', '^postgres: .*(walwriter|background writer|checkpointer)');
   const session = new pg.Client({ ...primary.endpoint, ...application }).on('error', () => undefined);
   await session.connect();
   try {
