@@ -92,7 +92,8 @@ export function sourceLine({ source = '', archive = '', delay = 0 }: StandbyView
 
 export function followText(node: NodeView): string {
   const { replayed, lag, commit } = followFactsOf(node) ?? {};
-  if (replayed === undefined) return node.postgres.accepting ? 'LSN and lag not known' : 'serves no reads';
+  const mayServe = node.postgres.accepting || node.postgres.busy === true;
+  if (replayed === undefined) return mayServe ? 'LSN and lag not known' : 'serves no reads';
   const last = commit === undefined ? '' : `, last commit ${momentText(commit * 1000)}`;
   return `LSN ${replayed}, lag ${lag === undefined ? 'not known' : durationText(lag)}${last}`;
 }

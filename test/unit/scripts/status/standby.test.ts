@@ -33,6 +33,11 @@ it.each<[string, NodeAnswer]>([
   });
 });
 
+it('a server that is too busy to answer may still serve reads', () => {
+  const postgres = { accepting: false, problem: 'too many clients', busy: true } as const;
+  expect(statusWith({ postgres, entryPoint: following({}) }).line).toBe('LSN and lag not known');
+});
+
 it('a server that has stopped for a fault serves no reads', () => {
   const fault = 'it must be restored again';
   const postgres = { accepting: false, problem: 'connection refused' } as const;
