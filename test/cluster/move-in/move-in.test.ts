@@ -177,6 +177,10 @@ describe.each(versions)('a database of PostgreSQL %i', (version) => {
     const { status, stdout } = await type(database, compare);
     const named = stdout.match(/(?<=^> )[^|]+/gm)?.sort();
     expect([status, named]).toEqual([1, ['public.pgbench_history', 'public.visits', 'sales."Orders"']]);
+    await application;
+    await old.sql('alter database shop connection limit -1');
+    application = old.serve(project.directory);
+    await moreWrites();
 
     // what a failover leaves between the drop of the slot and the commit, which no test can time
     const unfinished = `select pg_replication_origin_create('visits');
