@@ -45,6 +45,15 @@ async function stallRaft(server: string): Promise<void> {
   await docker('exec', server, 'timeout', '120', 'sh', '-c', script);
 }
 
+/** One standby is down meanwhile, so it runs afterwards without a mark, and can vote. */
+async function demoteWithoutStandbyOf(primary: string): Promise<void> {
+  const standby = (await sites.servers('east')).find((server) => server !== primary) ?? '';
+  await sites.killAfter('demotion.:', 'west', 'promote');
+  await docker('stop', standby);
+  await sites.killAfter('demotion archive', 'west', 'promote');
+  await docker('start', standby);
+}
+
 beforeAll(async () => {
   sites = await TwoSites.open();
   await sites.sql('east', 'create table filler as select n, repeat(md5(n::text), 31) from generate_series(1, 90000) n');
@@ -58,7 +67,7 @@ afterAll(async () => {
 
 it('is not undone while a server of the target is silent, and abandons no WAL when the old primary answers slowly', async () => {
   const primary = await sites.app.primary(sites.prefix('east'));
-  await sites.killAfter('demotion archive', 'west', 'promote');
+  await demoteWithoutStandbyOf(primary);
   const silent = sites.server('west', 'replica2');
   await docker('stop', silent);
   expect(await refusal('west', 'promote', '--undo')).toContain('has to answer');
