@@ -7,7 +7,7 @@ import type { Live } from '../../access/open.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
 import { readSite, writeSite, type Demotion } from '../../access/site.js';
 import { primaryOf, type ClusterView } from '../../access/view.js';
-import { awaitPrimary } from '../../catalog/session.js';
+import { awaitPrimary, findPrimary } from '../../catalog/session.js';
 import { messageOf, unlessRefusal, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
@@ -173,10 +173,7 @@ export class Source {
       throw new UserError(`every server of cluster ${prefix} has to answer: ${causesOf(positions.failed)}`);
     const lift = async ({ container }: Server) => runStep(container, ['demotion', 'lift'], docker);
     const { electors, others, late } = electionOf(positions.done, demotion);
-    // one that was silent at the demotion has no mark
-    await Promise.all(
-      late.map(async ({ container }) => runStep(container, ['demotion', 'stop', demotion.target], docker)),
-    );
+    await this.#keepFromElection([...others, ...late], demotion);
     await Promise.all(electors.map(lift));
     const [newest] = electors;
     if (newest !== undefined) {
@@ -188,7 +185,7 @@ export class Source {
         deadline: deadlines.start,
         fix: 'run this again',
         clock,
-      });
+      }).catch(unlessRefusal); // the others can elect without it
     }
     for (const group of [others, late].filter(({ length }) => length > 0)) {
       // a paused failover, or an elector that fails, needs them
@@ -198,6 +195,17 @@ export class Source {
     // before the end is forgotten, so that an interrupted undo finds the gap again
     await this.#reportGap(demotion);
     await writeSite(prefix, docker, {});
+  }
+
+  /** One that was silent at the demotion has no mark. A failure puts only the archive at risk, so the source does not stay down for it. */
+  async #keepFromElection(servers: readonly Server[], { target }: Demotion): Promise<void> {
+    const { live, report } = this;
+    if ((await findPrimary(live)) !== undefined) return;
+    const { failed } = await onEach(servers, async ({ container }) =>
+      runStep(container, ['demotion', 'stop', target], live.docker),
+    );
+    if (failed.length > 0)
+      report.note(`warning: not every server has stopped before the election (${causesOf(failed)})`);
   }
 
   /** It only warns without a primary, because a cluster that counts as demoted cannot be repaired. */
