@@ -114,7 +114,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'report-replica': { long: ['extension/server/report-replica', 'cluster/report-replica'] },
   zones: { long: ['hosts/zones'] },
   sites: { long: [...inside('cluster/sites', 'delayed failovers interrupted'), 'hosts/promotion'] },
-  'site-faults': { long: inside('cluster/sites', 'changed-source second-faults') },
+  'site-faults': { long: inside('cluster/sites', 'changed-source second-faults undo') },
   'site-moves': { long: ['cluster/sites/move'] },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },

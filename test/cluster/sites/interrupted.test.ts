@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { docker, run } from '../../support/shell.js';
 import type { WriteLoad } from '../../support/write-load.js';
+import { stallRaft } from './stall-raft.js';
 import { expectOneWriter, TwoSites, type SiteName } from './two-sites.js';
 
 vi.setConfig({ testTimeout: 20 * 60_000, hookTimeout: 10 * 60_000 });
@@ -38,22 +39,6 @@ async function refusal(site: SiteName, ...args: string[]): Promise<string> {
   return output;
 }
 
-/** Once the server accepts connections again, its Raft worker stands still for longer than an election takes. */
-async function stallRaft(server: string): Promise<void> {
-  const worker = "--full '^postgres: .* pgraft consensus'";
-  const script = `until pg_isready -q && pkill -STOP ${worker}; do sleep 0.1; done; sleep 15; pkill -CONT ${worker} || true`;
-  await docker('exec', server, 'timeout', '120', 'sh', '-c', script);
-}
-
-/** One standby is down meanwhile, so it runs afterwards without a mark, and can vote. */
-async function demoteWithoutStandbyOf(primary: string): Promise<void> {
-  const standby = (await sites.servers('east')).find((server) => server !== primary) ?? '';
-  await sites.killAfter('demotion.:', 'west', 'promote');
-  await docker('stop', standby);
-  await sites.killAfter('demotion archive', 'west', 'promote');
-  await docker('start', standby);
-}
-
 beforeAll(async () => {
   sites = await TwoSites.open();
   await sites.sql('east', 'create table filler as select n, repeat(md5(n::text), 31) from generate_series(1, 90000) n');
@@ -61,13 +46,13 @@ beforeAll(async () => {
   load = await sites.beginWrites();
 });
 afterAll(async () => {
-  await load.end();
+  await (load as WriteLoad | undefined)?.end();
   await sites.close();
 });
 
 it('is not undone while a server of the target is silent, and abandons no WAL when the old primary answers slowly', async () => {
   const primary = await sites.app.primary(sites.prefix('east'));
-  await demoteWithoutStandbyOf(primary);
+  await sites.killAfter('demotion archive', 'west', 'promote');
   const silent = sites.server('west', 'replica2');
   await docker('stop', silent);
   expect(await refusal('west', 'promote', '--undo')).toContain('has to answer');
