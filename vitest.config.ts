@@ -22,7 +22,7 @@ const forClusters = Math.min(cores, 3);
 const alone = matching([
   'cluster/lifecycle',
   'cluster/sites',
-  ...inside('hosts', 'company dead-machines lifecycle rig zones'),
+  ...inside('hosts', 'company dead-machines lifecycle move operate rig zones'),
   ...inside('faults', 'failover new-voter operations running-cluster slow-replay stalls'),
   ...inside('faults', 'backups consumers damage disk interruption kills large'),
 ]).map((file) => `test/${file}`);
