@@ -51,7 +51,10 @@ it('a standby that cannot write its mark does not keep the source down', async (
   expect(await undo()).toContain(`not every server has stopped before the election (${standby}:`);
   await docker('exec', standby, 'rmdir', aside);
   await writeNote(sites, 'east', 'undone');
-  expect(await sites.sql('east', allNotes)).toContain('unwritable undone');
+  await sites.archive('east');
+  // its vote may have abandoned archived WAL
+  await sites.must('west', 'follow', '--again');
+  await sites.awaitAnswer('west', allNotes, 'first missed undone unwritable undone');
 });
 
 it('the others elect a primary if the newest server does not start', async () => {
