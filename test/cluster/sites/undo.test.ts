@@ -1,5 +1,7 @@
 /** A promotion is undone while one server of the source is at fault. The tests follow each other. */
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
+import { positionOf } from '../../../scripts/lib/lsn.js';
+import { readPosition } from '../../../scripts/operations/recovery/survey.js';
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/shell.js';
 import { allNotes, followNotes, writeNote } from './notes.js';
@@ -27,18 +29,31 @@ afterAll(async () => {
 
 const undo = async () => sites.must('west', 'promote', '--undo');
 
+async function endOfWal(server: string): Promise<number> {
+  return positionOf(readPosition(await docker('exec', server, 'pgraft-node', 'position'))?.lsn ?? '');
+}
+
+/** The primary writes WAL until it stops. An idle one whose lease ends first has no more WAL than its standbys. */
+async function demoteWithPrimaryAhead(): Promise<void> {
+  const writes = `do $$ begin loop
+    perform pg_logical_emit_message(false, 'ahead', '', flush => true), pg_sleep(0.01); end loop; end $$`;
+  await docker('exec', '--detach', primary, 'psql', '-U', 'postgres', '-c', writes);
+  await sites.killAfter('demotion archive', 'west', 'promote');
+  await docker('start', standby);
+  const standbys = (await sites.servers('east')).filter((server) => server !== primary);
+  expect(await endOfWal(primary)).toBeGreaterThan(Math.max(...(await Promise.all(standbys.map(endOfWal)))));
+}
+
 /** Afterwards it has the oldest WAL, and runs without a mark. */
 async function demoteWithoutStandby(note: string): Promise<void> {
   await docker('stop', standby);
   await writeNote(sites, 'east', note);
-  await sites.killAfter('demotion archive', 'west', 'promote');
-  await docker('start', standby);
+  await demoteWithPrimaryAhead();
 }
 
-it('a standby that has missed the demotion does not elect without the newest server', async () => {
+it('a standby that has missed the demotion elects no server that lacks archived WAL', async () => {
   await demoteWithoutStandby('missed');
   await Promise.all([undo(), stallRaft(primary)]);
-  expect(await sites.app.primary(sites.prefix('east'))).toBe(primary);
   await writeNote(sites, 'east', 'undone');
   await sites.archive('east');
   await sites.awaitAnswer('west', allNotes, 'first missed undone');
@@ -59,7 +74,9 @@ it('a standby that cannot write its mark does not keep the source down', async (
 
 it('the others elect a primary if the newest server does not start', async () => {
   await writeNote(sites, 'east', 'acknowledged');
-  await sites.stopDemoted('east');
+  await demoteWithPrimaryAhead();
+  const state = async () => docker('exec', primary, 'pgraft-node', 'state');
+  await eventually(`${primary} to wait`, state, (text) => text.includes('phase=waiting'), 30_000);
   const signalEntryPoint = async (signal: string) => docker('exec', primary, 'pkill', signal, '--oldest', '--parent=1');
   const resumeAfterElection = async () => {
     const elected = async () => sites.app.primary(sites.prefix('east')).catch(() => undefined);
