@@ -19,7 +19,7 @@ import { demotionFile, putBeside } from '../backups/store-files.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { settle } from '../deploy/settle.js';
 import { electionOf, endOf } from './end-of-wal.js';
-import { causesOf, onEach, runStep } from './node-steps.js';
+import { causesOf, onEach, runStep, type Results } from './node-steps.js';
 import { recordGap } from './undo-gap.js';
 
 export interface WalPosition {
@@ -109,12 +109,9 @@ export class Source {
     await writeSite(prefix, docker, { demotion });
     // the standbys first, so that none is promoted
     const isPrimary = (server: Server) => server.id === primaryOf(view)?.id;
-    const stop = async ({ container }: Server) => runStep(container, ['demotion', 'stop', target], docker);
-    const standbys = await onEach(
-      view.nodes.filter((node) => !isPrimary(node)),
-      stop,
-    );
-    const primary = await onEach(view.nodes.filter(isPrimary), stop);
+    const isStandby = (server: Server) => !isPrimary(server);
+    const standbys = await this.#stop(view.nodes.filter(isStandby), demotion);
+    const primary = await this.#stop(view.nodes.filter(isPrimary), demotion);
     const last = endOf([...primary.done, ...standbys.done], demotion);
     if (last === undefined)
       throw new UserError(
@@ -137,9 +134,14 @@ export class Source {
     if (demotion?.id !== id) return;
     await writeSite(prefix, docker, { demotion: { ...demotion, promotedAt } });
     const { containers } = await answeringObjects(prefix, docker);
-    await onEach(containers, async ({ container }) =>
-      runStep(container, ['demotion', 'stop', demotion.target], docker),
-    );
+    await this.#stop(containers, demotion);
+  }
+
+  async #stop<One extends Pick<Server, 'container'>>(
+    servers: readonly One[],
+    { target }: Demotion,
+  ): Promise<Results<One, string>> {
+    return onEach(servers, async ({ container }) => runStep(container, ['demotion', 'stop', target], this.live.docker));
   }
 
   /** Only after the target has durably refused. @returns false if it was not demoted any more */
@@ -164,7 +166,7 @@ export class Source {
   }
 
   async #unmark(demotion: Demotion): Promise<void> {
-    const { prefix, docker, clock } = this.live;
+    const { prefix, docker } = this.live;
     const { containers } = await docker.objects(prefix);
     const ids = new Set([...demotion.voters, ...containers.map(({ node }) => node)]);
     const servers = [...ids].map((id) => ({ id, container: containerName(prefix, id) }));
@@ -176,17 +178,7 @@ export class Source {
     await this.#keepFromElection([...others, ...late], demotion);
     await Promise.all(electors.map(lift));
     const [newest] = electors;
-    if (newest !== undefined) {
-      const runs = async () => {
-        const answer = await askState(docker, newest.container, deadlines.start);
-        return answer.asked && answer.state.phase === 'running' ? found(true) : notYet('it does not run yet');
-      };
-      await waitUntil(`${newest.container} to start`, runs, {
-        deadline: deadlines.start,
-        fix: 'run this again',
-        clock,
-      }).catch(unlessRefusal); // the others can elect without it
-    }
+    if (newest !== undefined) await this.#awaitStart(newest);
     for (const group of [others, late].filter(({ length }) => length > 0)) {
       // a paused failover, or an elector that fails, needs them
       await awaitPrimary(this.live).catch(unlessRefusal);
@@ -197,13 +189,26 @@ export class Source {
     await writeSite(prefix, docker, {});
   }
 
+  /** It only warns, because the others can elect without that server. */
+  async #awaitStart({ container }: Server): Promise<void> {
+    const { docker, clock } = this.live;
+    const runs = async () => {
+      const answer = await askState(docker, container, deadlines.start);
+      return answer.asked && answer.state.phase === 'running' ? found(true) : notYet('it does not run yet');
+    };
+    try {
+      await waitUntil(`${container} to start`, runs, { deadline: deadlines.start, fix: 'read its log', clock });
+    } catch (error) {
+      unlessRefusal(error);
+      this.report.note(`warning: ${messageOf(error)}. The undo goes on without it`);
+    }
+  }
+
   /** One that was silent at the demotion has no mark. A failure puts only the archive at risk, so the source does not stay down for it. */
-  async #keepFromElection(servers: readonly Server[], { target }: Demotion): Promise<void> {
+  async #keepFromElection(servers: readonly Server[], demotion: Demotion): Promise<void> {
     const { live, report } = this;
     if ((await findPrimary(live)) !== undefined) return;
-    const { failed } = await onEach(servers, async ({ container }) =>
-      runStep(container, ['demotion', 'stop', target], live.docker),
-    );
+    const { failed } = await this.#stop(servers, demotion);
     if (failed.length > 0)
       report.note(`warning: not every server has stopped before the election (${causesOf(failed)})`);
   }
