@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { docker } from '../../support/shell.js';
 import { allNotes, followNotes, writeNote } from './notes.js';
 import { TwoSites } from './two-sites.js';
+import { writeWalUntilStop } from './wal-writer.js';
 
 vi.setConfig({ testTimeout: 20 * 60_000, hookTimeout: 10 * 60_000 });
 
@@ -55,6 +56,7 @@ it('an undo that takes archived WAL back does not claim that the standby cluster
   const primary = await sites.app.primary(sites.prefix('east'));
   await sites.killAfter('demotion.:', 'west', 'promote');
   await writeNote(sites, 'east', 'before longer');
+  await writeWalUntilStop(primary);
   await sites.killAfter('demotion archive', 'west', 'promote');
   await sites.awaitAnswer('west', "select count(*) from notes where text = 'before longer'", '1');
   await archiveWithout(primary);

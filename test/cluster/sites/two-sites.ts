@@ -11,6 +11,7 @@ import { S3Store } from '../../support/s3-store.js';
 import { docker, mustRun, run, type Ended } from '../../support/shell.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { findLost, rangesQuery, type Range } from '../../support/write-record.js';
+import { writeWalUntilStop } from './wal-writer.js';
 
 export type SiteName = 'east' | 'west';
 
@@ -122,11 +123,12 @@ export class TwoSites {
     await eventually('the locks of the killed command to end', locks, (ids) => ids === '', 60_000);
   }
 
-  /** As the command does: the standbys first, so the primary's WAL is longer by a checkpoint. @returns the primary */
+  /** As the command does: the standbys first, so the primary's WAL is longer. @returns the primary */
   async stopDemoted(site: SiteName): Promise<string> {
     const primary = await this.app.primary(this.prefix(site));
     const stop = async (server: string) =>
       docker('exec', server, 'pgraft-node', 'demotion', 'stop', this.prefix(otherSite(site)));
+    await writeWalUntilStop(primary);
     await Promise.all((await this.servers(site)).filter((server) => server !== primary).map(stop));
     await stop(primary);
     return primary;

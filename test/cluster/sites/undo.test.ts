@@ -7,6 +7,7 @@ import { docker } from '../../support/shell.js';
 import { allNotes, followNotes, writeNote } from './notes.js';
 import { stallRaft } from './stall-raft.js';
 import { TwoSites } from './two-sites.js';
+import { writeWalUntilStop } from './wal-writer.js';
 
 vi.setConfig({ testTimeout: 10 * 60_000, hookTimeout: 10 * 60_000 });
 
@@ -33,26 +34,19 @@ async function endOfWal(server: string): Promise<number> {
   return positionOf(readPosition(await docker('exec', server, 'pgraft-node', 'position'))?.lsn ?? '');
 }
 
-/** The primary writes WAL until it stops. An idle one whose lease ends first has no more WAL than its standbys. */
-async function demoteWithPrimaryAhead(): Promise<void> {
-  const writes = `do $$ begin loop
-    perform pg_logical_emit_message(false, 'ahead', '', flush => true), pg_sleep(0.01); end loop; end $$`;
-  await docker('exec', '--detach', primary, 'psql', '-U', 'postgres', '-c', writes);
+/** @param absent misses the note and the demotion: afterwards it has the oldest WAL, and runs without a mark */
+async function demoteWithPrimaryAhead(note: string, absent?: string): Promise<void> {
+  if (absent !== undefined) await docker('stop', absent);
+  await writeNote(sites, 'east', note);
+  await writeWalUntilStop(primary);
   await sites.killAfter('demotion archive', 'west', 'promote');
-  await docker('start', standby);
+  if (absent !== undefined) await docker('start', absent);
   const standbys = (await sites.servers('east')).filter((server) => server !== primary);
   expect(await endOfWal(primary)).toBeGreaterThan(Math.max(...(await Promise.all(standbys.map(endOfWal)))));
 }
 
-/** Afterwards it has the oldest WAL, and runs without a mark. */
-async function demoteWithoutStandby(note: string): Promise<void> {
-  await docker('stop', standby);
-  await writeNote(sites, 'east', note);
-  await demoteWithPrimaryAhead();
-}
-
 it('a standby that has missed the demotion elects no server that lacks archived WAL', async () => {
-  await demoteWithoutStandby('missed');
+  await demoteWithPrimaryAhead('missed', standby);
   await Promise.all([undo(), stallRaft(primary)]);
   await writeNote(sites, 'east', 'undone');
   await sites.archive('east');
@@ -62,7 +56,7 @@ it('a standby that has missed the demotion elects no server that lacks archived 
 it('a standby that cannot write its mark does not keep the source down', async () => {
   const aside = '/var/lib/postgresql/cluster/demoted.new';
   await docker('exec', standby, 'mkdir', aside);
-  await demoteWithoutStandby('unwritable');
+  await demoteWithPrimaryAhead('unwritable', standby);
   expect(await undo()).toContain(`not every server has stopped before the election (${standby}:`);
   await docker('exec', standby, 'rmdir', aside);
   await writeNote(sites, 'east', 'undone');
@@ -73,8 +67,7 @@ it('a standby that cannot write its mark does not keep the source down', async (
 });
 
 it('the others elect a primary if the newest server does not start', async () => {
-  await writeNote(sites, 'east', 'acknowledged');
-  await demoteWithPrimaryAhead();
+  await demoteWithPrimaryAhead('acknowledged');
   const state = async () => docker('exec', primary, 'pgraft-node', 'state');
   await eventually(`${primary} to wait`, state, (text) => text.includes('phase=waiting'), 30_000);
   const signalEntryPoint = async (signal: string) => docker('exec', primary, 'pkill', signal, '--oldest', '--parent=1');
@@ -84,7 +77,8 @@ it('the others elect a primary if the newest server does not start', async () =>
     await signalEntryPoint('-CONT');
   };
   await signalEntryPoint('-STOP');
-  await Promise.all([undo(), resumeAfterElection()]);
+  const [output] = await Promise.all([undo(), resumeAfterElection()]);
+  expect(output).toMatch(new RegExp(`warning: waited .* for ${primary} to start`));
   await writeNote(sites, 'east', 'undone');
   expect(await sites.sql('east', allNotes)).toContain('acknowledged undone');
 });
