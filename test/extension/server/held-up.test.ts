@@ -70,6 +70,8 @@ async function exportAndHang(standby: Server, database: string, rows: string): P
   const runs = async () => (await standby.value(`${sessions} query LIKE 'COPY%'`, [database])) === 1;
   await eventually(`the export on ${standby.name} to begin`, runs, (seen) => seen, 10_000);
   standby.exec(['pkill', '-STOP', '-x', 'psql']);
+  // The kernel wakes a writer only for much room. With some left, a cancel would finish the write and end the export.
+  standby.exec(['pkill', '-HUP', '-f', 'postgres: .* COPY']);
   let looks = 0;
   const hangs = async () => {
     looks = (await standby.value(`${sessions} wait_event = 'ClientWrite'`, [database])) === 1 ? looks + 1 : 0;
