@@ -5,6 +5,7 @@ import { docker } from '../../support/node-container.js';
 import { replayWaits } from './rules/terms.js';
 import { ServerGroup, type Server } from './server-group.js';
 import { serving, type Serving } from './serving.js';
+import { failAndHang } from './stopped-client.js';
 
 const transfer = 'SELECT pgraft_transfer_leadership($1)';
 const replication = 'host=127.0.0.1 user=pgraft_replication replication=true';
@@ -117,13 +118,17 @@ describe('a new primary accepts commits in a moment although', () => {
     await target.query('CREATE TABLE beside_busy ()');
   });
 
-  it('readers on all standbys have stopped reading, and replay waits for them', async () => {
+  it.each([
+    ['rows', async (standby: Server) => exportAndHang(standby, 'postgres', 'export')],
+    ['an error', failAndHang],
+  ])('readers on all standbys have stopped reading %s, and replay waits for them', async (_, hang) => {
     const { primary, standbys } = now;
+    await primary.query('DROP TABLE IF EXISTS export');
     await primary.query(
       'CREATE TABLE export WITH (autovacuum_enabled = off) AS SELECT g FROM generate_series(1, 100000) g',
     );
     await serving(group, 10_000);
-    for (const standby of standbys) await exportAndHang(standby, 'postgres', 'export');
+    for (const standby of standbys) await hang(standby);
     await primary.query('DELETE FROM export');
     await primary.query('VACUUM export');
     for (const standby of standbys) await replayWaits(standby, 'RecoveryConflictSnapshot', 10_000);

@@ -4,6 +4,7 @@ import { eventually } from '../../support/eventually.js';
 import { docker, secrets } from '../../support/node-container.js';
 import { serverCertificate, tlsLines } from '../../support/server-certificate.js';
 import { ServerGroup, type Server } from './server-group.js';
+import { expectTermination, failAndHang, stopClient } from './stopped-client.js';
 
 const deadline = 60_000;
 const password = `PGPASSWORD=${secrets.application_password}`;
@@ -81,6 +82,17 @@ describe('three running servers that get an expired certificate (R33)', { timeou
   it.each(['ssl = off', "ssl_cert_file = 'other'", `"SSL_key_file" = 'other'`])('refuse ALTER SYSTEM SET %s', (set) => {
     const { stderr } = group.primary.attempt(['psql', '-X', '-U', 'postgres', '-c', `ALTER SYSTEM SET ${set}`]);
     expect(stderr).toContain('It belongs to a cluster that has TLS');
+  });
+
+  it.each([
+    ['before its termination is reported', stopClient, 0],
+    ['while an error is reported', failAndHang, 1],
+  ])('end a session whose client has stopped reading %s', async (_, hang, index) => {
+    const standby = group.standbys[index] as Server;
+    const logged = standby.log().length;
+    await hang(standby);
+    await expectTermination(standby);
+    expect(standby.log().slice(logged)).not.toContain('terminating any other active server processes');
   });
 
   it('clone a standby', async () => {

@@ -38,6 +38,7 @@
 #include "server/shared.h"
 #include "server/stream.h"
 #include "server/subscriptions.h"
+#include "server/termination.h"
 
 /* How long a commit waits for a promotion to finish, and how often it checks. */
 #define PROMOTION_TIMEOUT_MS 2000
@@ -232,6 +233,7 @@ check_login(Port *port, int status)
 		previous_authentication_hook(port, status);
 	if (pgraft_shared == NULL || status != STATUS_OK)
 		return;
+	pgraft_termination_install();
 	if (is_remote(port) && pgraft_is_application(port))
 	{
 		pgraft_removal_admit();
