@@ -158,6 +158,11 @@ export class NodeContainer {
     return eventually(`${this.name} to be ${inspect(wanted)}`, () => this.state(), isWanted, deadline);
   }
 
+  async answers(query: string, wanted: string, deadline = 60_000): Promise<void> {
+    const look = () => this.sql(query);
+    await eventually(`${this.name} to answer "${wanted}" to ${query}`, look, (seen) => seen === wanted, deadline);
+  }
+
   /** Wait until the container's output has `text` after its first `after` characters. */
   async logs(text: string, after = 0, deadline = 30_000): Promise<void> {
     const look = () => this.log().slice(after);

@@ -7,7 +7,6 @@ import { openSql } from '../../../scripts/access/sql.js';
 import { queryAt } from '../../../scripts/catalog/session.js';
 import { systemClock } from '../../../scripts/lib/clock.js';
 import { updateExtensionsOf } from '../../../scripts/operations/extensions/update-extensions.js';
-import { eventually } from '../../support/eventually.js';
 import { ensureImage } from '../../support/image.js';
 import { docker, NodeContainer, secrets } from '../../support/node-container.js';
 import { releasedImage } from '../../support/released-image.js';
@@ -30,11 +29,6 @@ afterEach(() => {
   serverOf(image, false).dispose();
 });
 
-async function answers(server: NodeContainer, text: string): Promise<void> {
-  const ask = () => server.sql(text);
-  await eventually(text, ask, (answer) => answer === 't', 60_000);
-}
-
 async function fill(server: NodeContainer, logical: boolean): Promise<void> {
   await formAlone(server);
   server.sql('create table kept as select generate_series(1, 100) as id', 'app');
@@ -42,13 +36,13 @@ async function fill(server: NodeContainer, logical: boolean): Promise<void> {
   server.sql('grant execute on function pg_stat_statements_reset to app');
   if (!logical) return;
   server.sql("select pg_create_logical_replication_slot('cdc', 'test_decoding', failover => true)", 'app');
-  await answers(server, 'select count(*) = 1 from pgraft_known_slots');
+  await server.answers('select count(*) = 1 from pgraft_known_slots', 't');
   server.sql('revoke select on pgraft_lost_slots from public; grant select (slot_name) on pgraft_lost_slots to app');
 }
 
 /** The server records the grants on the slot tables within ten seconds, and leaves them as they are. */
 async function expectSlotTablesReady(server: NodeContainer): Promise<void> {
-  await answers(server, "select count(*) = 2 from pg_init_privs where objoid = 'pgraft_lost_slots'::regclass");
+  await server.answers("select count(*) = 2 from pg_init_privs where objoid = 'pgraft_lost_slots'::regclass", 't');
   const rights = `select has_table_privilege('app', 'pgraft_known_slots', 'select'),
     has_table_privilege('app', 'pgraft_lost_slots', 'select'), has_column_privilege('app', 'pgraft_lost_slots', 'slot_name', 'select')`;
   expect(server.sql(rights)).toBe('t|f|t');

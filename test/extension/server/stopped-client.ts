@@ -1,5 +1,4 @@
 /** A session whose error does not fit into the socket of its stopped client. It keeps its snapshot until that is sent. */
-import { eventually } from '../../support/eventually.js';
 import { docker, secrets } from '../../support/node-container.js';
 import type { Server } from './server-group.js';
 
@@ -8,28 +7,23 @@ const session = "FROM pg_stat_activity WHERE application_name = 'stopped'";
 /** The context of an error quotes all of the inner statement, so it is kept out of the log. */
 const statements = `SET log_min_messages = panic;
   DO $$ BEGIN EXECUTE 'SELECT pg_sleep(60) --' || repeat('x', 20000000); END $$`;
-
-/** @param event empty if the session has ended */
-async function awaitEvent(server: Server, what: string, event: string): Promise<void> {
-  const look = () => server.sql(`SELECT coalesce(wait_event, 'running') ${session}`);
-  await eventually(`the session on ${server.name} to ${what}`, look, (seen) => seen === event, 20_000);
-}
+const deadline = 20_000;
 
 export async function stopClient(server: Server): Promise<void> {
   const psql = ['env', `PGPASSWORD=${secrets.superuser_password}`, 'psql', '-X', login, '-c', statements];
   docker(['exec', '--detach', server.hostname, 'timeout', '--signal=KILL', '60', ...psql]);
-  await awaitEvent(server, 'begin', 'PgSleep');
+  await server.answers(`SELECT wait_event ${session}`, 'PgSleep', deadline);
   server.exec(['pkill', '-STOP', '-f', `^[^ ]*psql -X ${login}`]);
 }
 
 export async function failAndHang(server: Server): Promise<void> {
   await stopClient(server);
   server.sql(`SELECT pg_cancel_backend(pid) ${session}`);
-  await awaitEvent(server, 'hang', 'ClientWrite');
+  await server.answers(`SELECT wait_event ${session}`, 'ClientWrite', deadline);
 }
 
 /** With one signal, as a fast shutdown sends. */
 export async function expectTermination(server: Server): Promise<void> {
   server.sql(`SELECT pg_terminate_backend(pid) ${session}`);
-  await awaitEvent(server, 'end', '');
+  await server.answers(`SELECT count(*) ${session}`, '0', deadline);
 }

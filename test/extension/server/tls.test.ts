@@ -17,14 +17,6 @@ beforeEach(() => {
   group.showLogsOnFailure();
 });
 
-const answers = (server: Server, query: string, wanted: string) =>
-  eventually(
-    `${server.name} to answer ${wanted} to ${query}`,
-    () => server.sql(query),
-    (seen) => seen === wanted,
-    deadline,
-  );
-
 /** What psql prints for a login of the application over TCP. */
 function login(server: Server, sslmode: string): string {
   const target = `host=127.0.0.1 user=app dbname=app sslmode=${sslmode}`;
@@ -106,7 +98,7 @@ describe('three running servers that get an expired certificate (R33)', { timeou
       deadline,
     );
     const streaming = `SELECT count(*) FROM pg_stat_replication WHERE application_name <> '${before}' AND sync_state = 'quorum'`;
-    await answers(group.primary, streaming, '2');
+    await group.primary.answers(streaming, '2');
     expect(standby.sql('SELECT count(*) FROM kept')).toBe('3');
   });
 
@@ -118,8 +110,8 @@ describe('three running servers that get an expired certificate (R33)', { timeou
     const next = (await eventually('a new primary', findPrimary, Boolean, deadline)) ?? group.primary;
     next.sql('INSERT INTO kept VALUES (4)');
     group.primary.create();
-    await answers(next, encryptedStreams, '2');
-    await answers(group.primary, 'SELECT count(*) FROM kept', '4');
+    await next.answers(encryptedStreams, '2');
+    await group.primary.answers('SELECT count(*) FROM kept', '4');
     expect(group.primary.log()).toContain('a self-signed certificate is used');
   });
 });
@@ -146,7 +138,7 @@ describe('servers 2 and 3 alone, with the ports and rules of several machines', 
     first.exec(['pgraft-node', 'initialize']);
     await first.reaches({ phase: 'running' });
     second.exec(['pgraft-node', 'clone', first.hostname, '5440']);
-    await answers(first, encryptedStreams, '1');
+    await first.answers(encryptedStreams, '1');
     expect(first.sql('SELECT current_term, leader_id, num_nodes FROM pgraft_get_cluster_status()')).toBe('1|2|2');
     expect(login(first, 'disable')).toContain('pg_hba.conf rejects connection');
   });
@@ -155,7 +147,7 @@ describe('servers 2 and 3 alone, with the ports and rules of several machines', 
     await serves(second);
     docker(['kill', first.hostname, second.hostname]);
     docker(['start', second.hostname]);
-    await answers(second, 'SELECT pg_is_in_recovery()', 't');
+    await second.answers('SELECT pg_is_in_recovery()', 't');
     expect(login(second, 'require')).toContain(unconfirmed);
     docker(['start', first.hostname]);
     await serves(second);
@@ -170,11 +162,11 @@ describe('servers 2 and 3 alone, with the ports and rules of several machines', 
     const session = `psql -X 'host=127.0.0.1 user=app dbname=app' -c 'SELECT pg_sleep(600)' &>/dev/null &`;
     const sessions = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app' AND wait_event = 'PgSleep'";
     standby.exec(['env', password, 'bash', '-c', session]);
-    await answers(standby, sessions, '1');
+    await standby.answers(sessions, '1');
     const since = performance.now();
     docker(['pause', primary.hostname]);
     try {
-      await answers(standby, sessions, '0');
+      await standby.answers(sessions, '0');
       expect(performance.now() - since).toBeGreaterThan(10_000);
       expect(login(standby, 'require')).toContain(unconfirmed);
     } finally {
