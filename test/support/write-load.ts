@@ -182,11 +182,13 @@ export class WriteLoad {
     const write: Write = { id: this.writes.length + 1, client, sent: performance.now() };
     this.writes.push(write);
     const { rows } = await connection.query<Answer>(this.options.insert, [write.id, client, write.sent]);
+    const [row] = rows;
+    if (row === undefined) throw new Error('the statement has inserted no row');
     // the driver resolves at ReadyForQuery, which is what "acknowledged" means
     write.acknowledged = performance.now();
-    write.server = rows[0]?.server ?? 0;
-    write.promotion = rows[0]?.promotion ?? 0;
-    write.started = rows[0]?.started ?? 0;
+    write.server = row.server;
+    write.promotion = row.promotion;
+    write.started = row.started;
     this.acknowledged += 1;
     this.slowest = Math.max(this.slowest, write.acknowledged - write.sent);
   }

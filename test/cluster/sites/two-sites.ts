@@ -17,10 +17,11 @@ export type SiteName = 'east' | 'west';
 
 export const otherSite = (site: SiteName): SiteName => (site === 'east' ? 'west' : 'east');
 
-/** Each write says which site took it, in place of the promotion. */
+/** Each write says which site took it, in place of the promotion. A primary that knows no leader must try it too. */
 const insert = `
   INSERT INTO writes (id, client, sent_at, promotion_term, server)
-  SELECT $1, $2, $3, (address LIKE '%-west-%')::int, node_id FROM pgraft_get_nodes() WHERE state = 'leader'
+  SELECT $1, $2, $3, (SELECT bool_or(address LIKE '%-west-%')::int FROM pgraft_get_nodes()), node_id
+  FROM pgraft_get_cluster_status()
   RETURNING server::float8, promotion_term::float8 AS promotion, 0::float8 AS started`;
 
 /** Runs a docker command, and then kills all who started it if its arguments or its input match. */
