@@ -25,6 +25,8 @@ const postgresBuildDeadline = 45 * 60_000;
  * machine has flock; elsewhere Docker comes with BuildKit.
  */
 const oneAtATime = process.platform === 'linux' ? ['flock', join(root, 'images', 'server')] : [];
+/** Without BuildKit, a build that fails would leave the container of its last step. */
+const buildCommand = [...oneAtATime, 'docker', 'build', '--force-rm'];
 
 /**
  * The tag that the stack gives this content, built unless it is there: the second test file and the cluster's deployment find it.
@@ -55,7 +57,7 @@ export function buildOptions(settings: ImageSettings = { postgresVersion: major 
 export function beginImage(): void {
   const tag = imageTag(root, { postgresVersion: major });
   if (process.env['PGRAFT_TEST_IMAGE'] !== undefined || isBuilt(tag)) return;
-  const [program, ...args] = [...oneAtATime, 'docker', 'build', '--tag', tag, ...buildOptions(), imageContext(root)];
+  const [program, ...args] = [...buildCommand, '--tag', tag, ...buildOptions(), imageContext(root)];
   spawn(program, args, { stdio: 'ignore' })
     .on('error', () => undefined)
     .unref();
@@ -83,7 +85,7 @@ function isBuilt(tag: string): boolean {
 }
 
 function build(what: string, args: readonly string[], deadline?: number): string {
-  const { status, error, stdout, stderr } = run([...oneAtATime, 'docker', 'build', ...args], deadline);
+  const { status, error, stdout, stderr } = run([...buildCommand, ...args], deadline);
   if (status !== 0) {
     throw new Error(`building ${what} failed (${error?.message ?? status}):\n${(stdout + stderr).slice(-3_000)}`);
   }

@@ -144,7 +144,7 @@ export class HookProject {
       `FROM debian:trixie-slim\nCMD ["/bin/sh", "-c", "trap 'exit 0' TERM; sleep infinity & wait"]\n`,
     );
     this.image = imageTag(this.directory);
-    await run('docker', ['build', '--quiet', '--tag', this.image, context], { timeout: deadline });
+    await run('docker', ['build', '--force-rm', '--quiet', '--tag', this.image, context], { timeout: deadline });
   }
 
   private async apply(action: 'apply' | 'destroy', failing: readonly string[]): Promise<Outcome> {

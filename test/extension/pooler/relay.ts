@@ -80,7 +80,7 @@ export async function playServer(host: string, port = 0): Promise<PlayedServer> 
 
 /** Builds the relay in a container that shares this machine's network. @returns the container */
 export async function buildRelay(): Promise<string> {
-  const image = await docker('build', '--quiet', '--target', 'build', context);
+  const image = await docker('build', '--force-rm', '--quiet', '--target', 'build', context);
   const container = await docker('run', '--detach', '--rm', '--network', 'host', image, 'sleep', '600');
   const flags = '-std=gnu11 -g -fsanitize=address,undefined -fno-sanitize-recover=all';
   await docker('exec', container, 'sh', '-c', `gcc ${flags} -o /relay /src/*.c -luv -lssl -lcrypto`);
