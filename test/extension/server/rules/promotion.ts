@@ -46,11 +46,11 @@ export function promotion(group: () => ServerGroup): void {
     // the promotion ends the pause, and the conflict begins
     const logged = standbys.map((standby) => standby.log().length);
     docker(['kill', primary.hostname]);
-    const promoted = await newPrimary(standbys, 20_000);
-    await promoted.logs(ended, logged[standbys.indexOf(promoted)]);
+    await newPrimary(standbys, 20_000);
+    // The other standby ends its own pause. It gets no query meanwhile, which would be cancelled with the reader.
+    for (const [i, standby] of standbys.entries()) await standby.logs(ended, logged[i]);
 
     await Promise.all(readers.map((reader) => reader.end()));
-    for (const standby of standbys) if (standby !== promoted) await standby.query('SELECT pg_wal_replay_resume()');
     docker(['start', primary.hostname]);
     await serving(group(), 40_000);
   });

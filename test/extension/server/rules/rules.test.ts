@@ -1,5 +1,6 @@
 /** The safety rules that a server enforces. Each test has been seen to fail without its rule. */
-import { afterAll, beforeAll, beforeEach, describe } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, onTestFailed } from 'vitest';
+import { docker } from '../../../support/node-container.js';
 import { ServerGroup } from '../server-group.js';
 import { barrier } from './barrier.js';
 import { crash } from './crash.js';
@@ -60,6 +61,10 @@ function formed(form: () => Promise<ServerGroup>): () => ServerGroup {
   });
   afterAll(() => made?.remove());
   beforeEach(() => {
+    // a server that stays killed would fail all later tests, and bury the cause
+    onTestFailed(() => {
+      docker(['start', ...group().servers.map(({ hostname }) => hostname)]);
+    });
     group().showLogsOnFailure();
   });
   return group;
