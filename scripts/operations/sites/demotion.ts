@@ -20,6 +20,7 @@ import { storePasswords } from '../backups/stored-passwords.js';
 import { settle } from '../deploy/settle.js';
 import { electionOf, endOf } from './end-of-wal.js';
 import { causesOf, onEach, runStep, type Results } from './node-steps.js';
+import { makeRestartpoints } from './restartpoints.js';
 import { recordGap } from './undo-gap.js';
 
 export interface WalPosition {
@@ -75,6 +76,11 @@ export class Source {
     return isBegun;
   }
 
+  #checked() {
+    if (this.#before === undefined) throw new Error('the demotion was not checked');
+    return this.#before;
+  }
+
   async #expectDemotable({ nodes }: ClusterView): Promise<void> {
     const { live } = this;
     const running = nodes.filter(({ docker }) => docker.status === 'running');
@@ -91,19 +97,22 @@ export class Source {
     await storePasswords(live.prefix, live.docker, this.report);
   }
 
-  /** What is written and archived now need not be in the pause. */
+  /** Call check() first. What is written and archived now need not be in the pause. */
   async flush(): Promise<void> {
+    const { view } = this.#checked();
     const query = await awaitPrimary(this.live);
     await query('checkpoint', { deadline: deadlines.checkpoint });
     if ((await archiveNow(this.live, this.report)) === undefined)
       throw new UserError(`no server of cluster ${this.live.prefix} accepts writes; run this again when one does`);
+    // last, because a restartpoint needs the replay of that checkpoint
+    const standbys = view.nodes.filter(({ id }) => id !== primaryOf(view)?.id);
+    await makeRestartpoints(standbys, this.live.docker);
   }
 
   /** Call check() first. @param from what every server of the target has @returns the end of its WAL, which is archived */
   async demote({ asker, from }: { readonly asker: Asker; readonly from: WalPosition }): Promise<Demoted> {
     const { prefix, docker } = this.live;
-    if (this.#before === undefined) throw new Error('the demotion was not checked');
-    const { view, archive } = this.#before;
+    const { view, archive } = this.#checked();
     const { id, target } = asker;
     const demotion = (await this.#demotionFor(asker)) ?? { id, target, voters: votersOf(view) };
     await writeSite(prefix, docker, { demotion });

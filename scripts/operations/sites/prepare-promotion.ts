@@ -6,7 +6,6 @@ import { majority } from '../../../cluster/quorum.js';
 import type { Docker } from '../../access/docker.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import type { FollowFacts } from '../../access/follow-facts.js';
-import { asSuperuser } from '../../access/sql.js';
 import { writeSite, type Following, type Promotion, type PromotionPlan } from '../../access/site.js';
 import { systemClock } from '../../lib/clock.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
@@ -19,6 +18,7 @@ import { newGroupSecrets } from './form-group.js';
 import { inheritAuthority, inheritPasswords, readStoredSecrets } from './inherit-secrets.js';
 import { causesOf, onEach, runStep } from './node-steps.js';
 import type { AskSource } from './reach-source.js';
+import { makeRestartpoints } from './restartpoints.js';
 
 export interface Target {
   readonly cluster: HookCluster;
@@ -40,7 +40,6 @@ type Server = HookCluster['nodes'][number];
 /** Milliseconds. The source writes on while the target catches up, so that is repeated until it is quick. */
 const quickCatchUp = 5_000;
 const mostRounds = 5;
-const checkpointDeadline = 600_000;
 
 export function askerOf({ cluster, following }: Pick<Target, 'cluster' | 'following'>, id: string): Asker {
   return { id, target: cluster.prefix, archive: following.archive.name };
@@ -109,7 +108,7 @@ async function catchUpWithSource(servers: readonly Server[], target: Target, ask
       const positions = await Promise.all(
         servers.map(async ({ container }) => catchUp(container, { progress }, docker)),
       );
-      await Promise.all(servers.map(async ({ container }) => makeRestartpoint(container, docker)));
+      await makeRestartpoints(servers, docker);
       if (round === mostRounds || systemClock.now() - began < quickCatchUp) return leastOf(positions);
     }
   });
@@ -205,11 +204,6 @@ function warnOfSecrets({ following, report }: Target, cause: string): void {
 /** The record and the declaration stay, so `start` brings the delay back. */
 async function endDelay(servers: readonly Server[], { following, docker }: Target): Promise<void> {
   await Promise.all(servers.map(async ({ container }) => sendSource(container, { following, delay: 0 }, docker)));
-}
-
-/** It only shortens the pause, so a failure does not matter. */
-async function makeRestartpoint(container: string, docker: Docker): Promise<void> {
-  await docker.exec(container, [...asSuperuser, '--command', 'checkpoint'], { deadline: checkpointDeadline });
 }
 
 async function hold(container: string, docker: Docker) {

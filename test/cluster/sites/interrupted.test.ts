@@ -50,6 +50,14 @@ afterAll(async () => {
   await sites.close();
 });
 
+it('has every server of the source write its pages before the pause', async () => {
+  const before = await sites.sql('east', 'select pg_current_wal_lsn()');
+  await sites.killAfter('stage.:.asked', 'west', 'promote');
+  const isWritten = `select redo_lsn >= '${before}' from pg_control_checkpoint()`;
+  const servers = await sites.servers('east');
+  expect(await Promise.all(servers.map(async (server) => sites.ask(server, isWritten)))).toEqual(['t', 't', 't']);
+});
+
 it('is not undone while a server of the target is silent, and abandons no WAL when the old primary answers slowly', async () => {
   const primary = await sites.app.primary(sites.prefix('east'));
   await sites.killAfter('demotion archive', 'west', 'promote');
