@@ -47,7 +47,7 @@ export function promotion(group: () => ServerGroup): void {
     const logged = standbys.map((standby) => standby.log().length);
     docker(['kill', primary.hostname]);
     await newPrimary(standbys, 20_000);
-    // The other standby ends its own pause. It gets no query meanwhile, which would be cancelled with the reader.
+    // The other standby ends its own pause. Only logs are read, because a query could be cancelled with the reader.
     for (const [i, standby] of standbys.entries()) await standby.logs(ended, logged[i]);
 
     await Promise.all(readers.map((reader) => reader.end()));
