@@ -15,6 +15,7 @@
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
+#include "postmaster/bgwriter.h"
 #include "postmaster/walsummarizer.h"
 #include "replication/syncrep.h"
 #include "storage/fd.h"
@@ -311,6 +312,19 @@ keep_wal_for_others(PgraftTick *tick, uint64_t term)
 	tick->kept_wal_term = term;
 }
 
+/*
+ * R19: until its first checkpoint has ended, this server could not be rewound, and PostgreSQL spreads that one over
+ * minutes.  A request also hurries the one that is under way.  A checkpoint removes WAL, so reserve that first.
+ */
+static void
+hurry_first_checkpoint(PgraftTick *tick, uint64_t term)
+{
+	if (tick->role.hurried_term == term)
+		return;
+	RequestCheckpoint(CHECKPOINT_IMMEDIATE);
+	tick->role.hurried_term = term;
+}
+
 /* The grant can expire: a rewind takes seconds, but a clone takes up to hours and never ends on a full disk. */
 static void
 grant_rejoin(PgraftTick *tick)
@@ -362,6 +376,7 @@ pgraft_step_serve(PgraftTick *tick, uint64_t term)
 		return;
 	open_commits(term, &conf);
 	keep_wal_for_others(tick, term);
+	hurry_first_checkpoint(tick, term);
 	if (tick->fork_unsaved)
 		pgraft_history_save(&tick->history);
 	tick->fork_unsaved = false;

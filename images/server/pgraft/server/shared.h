@@ -27,6 +27,7 @@ typedef struct PgraftRoleStatus
 	uint64_t promoting_term; /* term for which this run of the server began to promote */
 	uint64_t frozen_term;	 /* term for which it stopped streaming and made its report */
 	uint64_t following_term; /* promotion that it follows as a standby */
+	uint64_t hurried_term;	 /* promotion whose first checkpoint it has hurried (R19) */
 	bool incomplete;		 /* its data has not caught up after a rejoin (safety.md R3) */
 	bool low_on_disk;		 /* the file system of pg_wal is nearly full (R21) */
 	bool awaits_reports;	 /* a report replica does not stream, because its replay waits (R44) */
