@@ -105,8 +105,7 @@ export class Source {
     if ((await archiveNow(this.live, this.report)) === undefined)
       throw new UserError(`no server of cluster ${this.live.prefix} accepts writes; run this again when one does`);
     // last, because a restartpoint needs the replay of that checkpoint
-    const standbys = view.nodes.filter(({ id }) => id !== primaryOf(view)?.id);
-    await makeRestartpoints(standbys, this.live.docker);
+    await makeRestartpoints(standbysOf(view), this.live.docker);
   }
 
   /** Call check() first. @param from what every server of the target has @returns the end of its WAL, which is archived */
@@ -117,9 +116,8 @@ export class Source {
     const demotion = (await this.#demotionFor(asker)) ?? { id, target, voters: votersOf(view) };
     await writeSite(prefix, docker, { demotion });
     // the standbys first, so that none is promoted
+    const standbys = await this.#stop(standbysOf(view), demotion);
     const isPrimary = (server: Server) => server.id === primaryOf(view)?.id;
-    const isStandby = (server: Server) => !isPrimary(server);
-    const standbys = await this.#stop(view.nodes.filter(isStandby), demotion);
     const primary = await this.#stop(view.nodes.filter(isPrimary), demotion);
     const last = endOf([...primary.done, ...standbys.done], demotion);
     if (last === undefined)
@@ -260,6 +258,11 @@ export class Source {
     if (archive !== undefined && others.every(({ name }) => name === archive.name)) return archive;
     throw new UserError(`the servers of cluster ${prefix} do not write to one archive; deploy it with backup`);
   }
+}
+
+/** Every server if none accepts writes. */
+function standbysOf(view: ClusterView): Server[] {
+  return view.nodes.filter(({ id }) => id !== primaryOf(view)?.id);
 }
 
 function anotherPromotion(prefix: string, { target }: Demotion): UserError {
