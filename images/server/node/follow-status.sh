@@ -34,7 +34,7 @@ read_follow_status() {
     fi
   fi
   [[ "$problem" != 'WAL segment '*@('is missing'*|'is damaged') ]] || problem+='; after the next backup of its source, npm run follow -- --again restores it'
-  [[ -z "$newer" ]] || problem="its source has begun archive $newer; npm run follow gives it the key"
+  [[ -z "$newer" ]] || problem="its source has begun archive $newer; npm run follow replaces the data here with that of the new archive"
   facts[problem]="$problem"
 }
 
