@@ -13,6 +13,8 @@ RUN printf 'path-exclude=%s\n' '/usr/share/locale/*' '/usr/share/man/*' '/usr/sh
  && install -d -o prometheus -g prometheus -m 0700 /var/lib/pgraft-exporter
 COPY queries.yml /etc/pgraft-exporter/queries.yml
 COPY pgraft-exporter /usr/local/bin/pgraft-exporter
+# COPY keeps the modes that the umask gave the sources, and the image's tag does not cover them.
+RUN chmod -R u=rwX,go=rX /etc/pgraft-exporter /usr/local/bin
 
 LABEL org.opencontainers.image.title="postgres-pgraft-exporter" \
       org.opencontainers.image.description="Prometheus exporters for a pgraft cluster" \

@@ -24,6 +24,8 @@ RUN printf 'path-exclude=%s\n' '/usr/share/locale/*' '/usr/share/man/*' '/usr/sh
  && install -d -o postgres -g postgres -m 0700 /var/lib/pgraft-pooler
 COPY --from=build /src/pgraft-relay /src/pgraft-lookup /usr/local/bin/
 COPY pgraft-pooler access.sh lag.sh tls.sh /usr/local/bin/
+# COPY keeps the modes that the umask gave the sources, and the image's tag does not cover them.
+RUN chmod -R u=rwX,go=rX /usr/local/bin
 
 LABEL org.opencontainers.image.title="postgres-pgraft-pooler" \
       org.opencontainers.image.description="PgBouncer that follows a pgraft cluster" \

@@ -104,7 +104,9 @@ ENV LANG=C.UTF-8 PATH=/usr/lib/postgresql/$PG_MAJOR/bin:/usr/local/bin:/usr/bin:
 COPY --from=build /usr/lib/locale/locale-archive /usr/lib/locale/locale-archive
 COPY --from=build /out/ /
 COPY node /usr/local/lib/pgraft-node
-RUN ln -s ../lib/pgraft-node/pgraft-node /usr/local/bin/pgraft-node \
+# COPY keeps the modes that the umask gave the sources, and the image's tag does not cover them.
+RUN chmod -R u=rwX,go=rX /usr/local/lib/pgraft-node \
+ && ln -s ../lib/pgraft-node/pgraft-node /usr/local/bin/pgraft-node \
  && ln -s ../lib/pgraft-node/pgraft-archive /usr/local/bin/pgraft-archive \
  && ln -s ../lib/pgraft-node/pgraft-pgbackrest /usr/local/bin/pgbackrest \
  && mkdir -p /etc/pgbackrest \
