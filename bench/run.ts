@@ -19,7 +19,7 @@ const command = new Command('bench')
   .option('--only <cases>', 'of a benchmark with cases, such as outage: these only, with commas between', words)
   .option(
     '--minutes <m>',
-    'of false-failover and hosts-delay: how long each case lasts; of idle: how long it looks',
+    'of false-failover and hosts-delay: how long each case lasts; of throughput: each turn; of idle: how long it looks',
     minutes,
   )
   .option('--svg <file>', 'of timeline: where to write the picture')
