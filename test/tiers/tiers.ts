@@ -159,7 +159,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     version: 18,
     deeper: [
       'extension/restore/damage',
-      ...inside('faults', 'archive-promotions cut-record failover hung-processes linked-wal losses'),
+      ...inside('faults', 'answers archive-promotions cut-record failover hung-processes linked-wal losses'),
       ...inside('faults', 'slow-replay standby unreplayed-wal verification way-back'),
     ],
   },

@@ -7,7 +7,7 @@ import { ServerGroup } from './server-group.js';
 /** One for each kind of commit, on every server (R20). */
 const preparedTransactions = () => [
   '--env',
-  "PGRAFT_POSTGRES_SETTINGS=shared_buffers = '32MB'\nmax_prepared_transactions = '20'",
+  "PGRAFT_POSTGRES_SETTINGS=shared_buffers = '32MB'\nmax_prepared_transactions = '30'",
 ];
 
 let formed: ServerGroup | undefined;

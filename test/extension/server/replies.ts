@@ -124,30 +124,49 @@ export function replies(group: () => ServerGroup): void {
     }
   }
 
-  const signalled = (name: 'pg_cancel_backend' | 'pg_terminate_backend', pids: readonly number[]) =>
-    now.primary.query(`SELECT ${name}(pid) FROM unnest($1::int[]) AS pid`, [pids]);
+  async function expectAnswers(running: readonly Running[]): Promise<void> {
+    for (const { commit, session, outcome } of running) {
+      expect(await outcome, commit.what).toBeUndefined();
+      expect(session.received, commit.what).toBe(commit.answer);
+      expect((await session.simple('SELECT 1')).rowCount, commit.what).toBe(1);
+    }
+  }
+
+  /** R47: all go on waiting until the standbys confirm. */
+  async function confirmedAfter(how: 'cancel' | 'terminate'): Promise<Running[]> {
+    const running = await allWait();
+    await now.primary.signalSessions(how, pidsOf(running));
+    await confirmationAwaited(now.primary, pidsOf(running));
+    expect(running.map(({ session }) => session.received).join('')).toBe('');
+    receivers?.resume();
+    return running;
+  }
 
   describe('R16: a commit that waits for a standby', () => {
     it('is answered when the standbys confirm it', async () => {
       const running = await allWait();
       expect(running.map(({ session }) => session.received).join('')).toBe('');
       receivers?.resume();
-      for (const { commit, session, outcome } of running) {
-        expect(await outcome, commit.what).toBeUndefined();
-        expect(session.received, commit.what).toBe(commit.answer);
-        expect((await session.simple('SELECT 1')).rowCount, commit.what).toBe(1);
-      }
+      await expectAnswers(running);
     });
 
-    it('is not answered when it is cancelled, and its session ends', async () => {
-      const running = await allWait();
-      await signalled('pg_cancel_backend', pidsOf(running));
-      await expectSilence(running);
+    it('is answered only then if it is cancelled, and with success unless its statement goes on', async () => {
+      const running = await confirmedAfter('cancel');
+      await expectAnswers(running.filter(({ commit }) => !commit.what.endsWith('inside')));
+      expect(await running.find(({ commit }) => commit.what.startsWith('DO'))?.outcome).toMatchObject({
+        code: '57014',
+      });
     });
 
-    it('is not answered when its session is terminated', async () => {
+    it('ends only then if its session is terminated', async () => {
+      const pids = pidsOf(await confirmedAfter('terminate'));
+      const left = () => now.primary.value('SELECT count(*) FROM pg_stat_activity WHERE pid = ANY($1)', [pids]);
+      await eventually('the sessions to end', left, (count) => count === 0, 20_000);
+    });
+
+    it('is not answered by a fast shutdown', async () => {
       const running = await allWait();
-      await signalled('pg_terminate_backend', pidsOf(running));
+      now.primary.exec(['kill', '-INT', now.primary.postmasterPid()]);
       await expectSilence(running);
     });
 

@@ -6,6 +6,7 @@ import { eventually } from '../../support/eventually.js';
 import { releasePorts, takePorts } from '../../support/ports.js';
 import { docker, NodeContainer, secrets, type Place } from '../../support/node-container.js';
 import { major } from '../../support/postgres-version.js';
+import { signalSessions } from '../../support/signal-sessions.js';
 import { ensureSanitizedImage } from '../sanitized/image.js';
 
 const queryDeadline = 5_000;
@@ -104,6 +105,10 @@ export class Server extends NodeContainer {
   async value(text: string, values: readonly unknown[] = []): Promise<unknown> {
     const { rows, fields } = await this.query(text, values);
     return rows[0]?.[fields[0]?.name ?? ''] as unknown;
+  }
+
+  async signalSessions(how: 'cancel' | 'terminate', pids: readonly unknown[]): Promise<void> {
+    await signalSessions(async (text, values) => (await this.query(text, values)).rows, how, pids);
   }
 
   async status(): Promise<Status> {

@@ -85,16 +85,9 @@ it('nor when the wait for the standby is cancelled, or the worker is terminated 
       (pid) => pid !== undefined,
       5_000,
     );
-    const logged = primary.log().length;
-    await primary.value('SELECT pg_cancel_backend($1)', [first]);
-    await primary.logs('canceling wait for synchronous replication', logged);
-    await primary.value('SELECT pg_terminate_backend($1)', [first]);
-    await eventually(
-      'the next worker to wait',
-      () => primary.value(waiting),
-      (pid) => pid !== undefined && pid !== first,
-      20_000,
-    );
+    await primary.signalSessions('cancel', [first]);
+    await primary.signalSessions('terminate', [first]);
+    expect(await primary.value(waiting)).toBe(first);
     expect(reported()).toBe('f');
     receivers.resume();
     await eventually('the publisher to be notified', reported, (seen) => seen === 't', 30_000);
@@ -124,8 +117,8 @@ it('nor of a streamed transaction, which no parallel worker applies', async () =
     const waiting = () => primary.value("SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
     const first = await eventually('a worker to wait', waiting, Boolean, 5_000);
     const type = await primary.value('SELECT backend_type FROM pg_stat_activity WHERE pid = $1', [first]);
-    await primary.value('SELECT pg_terminate_backend($1)', [first]);
-    await eventually('the next worker to wait', waiting, (pid) => pid !== undefined && pid !== first, 20_000);
+    await primary.signalSessions('terminate', [first]);
+    expect(await waiting()).toBe(first);
     const reported = `SELECT confirmed_flush_lsn >= '${end}' FROM pg_replication_slots WHERE slot_name = 'fed'`;
     expect([type, publisher(primary, reported)]).toEqual(['logical replication apply worker', 'f']);
   } finally {

@@ -8,7 +8,7 @@
  * members know of it.
  *
  * The check runs in PRE_COMMIT, so no client or setting can bypass it.  From there until the commit is confirmed, the
- * client receives nothing (R16, reply_hold.c).
+ * client receives nothing (R16, reply_hold.c), and no signal makes the commit visible (R47, commit_signals.c).
  *
  * stream.c decides who may stream WAL, and whose confirmations count.
  */
@@ -24,11 +24,14 @@
 #include "miscadmin.h"
 #include "replication/walsender.h"
 #include "storage/condition_variable.h"
+#include "tcop/pquery.h"
 #include "tcop/utility.h"
 #include "utils/wait_event.h"
 
 #include "net/clock.h"
+#include "server/answer_gate.h"
 #include "server/commit_hold.h"
+#include "server/commit_signals.h"
 #include "server/confirm.h"
 #include "server/gate.h"
 #include "server/login_hold.h"
@@ -125,12 +128,26 @@ is_gated(void)
 	return IsUnderPostmaster && pgraft_shared != NULL && !RecoveryInProgress() && !IsParallelWorker();
 }
 
+/*
+ * For a transaction with an id but no WAL (temporary or unlogged tables, pg_current_xact_id()), PostgreSQL neither
+ * flushes the commit record nor waits for standbys.
+ */
+static bool
+needs_confirmation(PgraftRecordKind kind)
+{
+	return synchronous_commit >= SYNCHRONOUS_COMMIT_REMOTE_FLUSH &&
+		   (kind != PGRAFT_RECORD_COMMIT || !XLogRecPtrIsInvalid(XactLastRecEnd));
+}
+
 static void
 pass_gate(PgraftRecordKind kind)
 {
 	await_promotion();
 	pgraft_commit_begin();
 	require_open_commits();
+	if (!needs_confirmation(kind))
+		return;
+	pgraft_signals_defer();
 	pgraft_reply_hold(kind);
 }
 
@@ -144,6 +161,9 @@ before_record(PgraftRecordKind kind)
 static void
 check_transaction(XactEvent event, void *arg)
 {
+	/* A procedure, VACUUM and a background worker go on after a commit. */
+	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_PREPARE || event == XACT_EVENT_ABORT)
+		pgraft_signals_resume(ActivePortal != NULL || MyProcPort == NULL);
 	switch (event)
 	{
 		case XACT_EVENT_PRE_COMMIT:
@@ -189,22 +209,33 @@ static void
 process_utility(PlannedStmt *statement, const char *query, bool read_only, ProcessUtilityContext context,
 				ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest, QueryCompletion *completion)
 {
-	bool gated = finishes_prepared(statement->utilityStmt) && is_gated();
+	const volatile ProcessUtility_hook_type run =
+		previous_utility_hook ? previous_utility_hook : standard_ProcessUtility;
 
 	/* A session that was open during the promotion may create a file before the role worker's next step. */
 	if (is_gated())
 		pgraft_skip_object_ids();
-	if (gated)
-		pass_gate(PGRAFT_RECORD_FINISH_PREPARED);
-	if (previous_utility_hook)
-		previous_utility_hook(statement, query, read_only, context, params, environment, dest, completion);
-	else
-		standard_ProcessUtility(statement, query, read_only, context, params, environment, dest, completion);
-	if (gated)
+	if (!finishes_prepared(statement->utilityStmt) || !is_gated())
 	{
-		pgraft_reply_settle(XactLastRecEnd);
-		pgraft_commit_end();
+		run(statement, query, read_only, context, params, environment, dest, completion);
+		return;
 	}
+	pass_gate(PGRAFT_RECORD_FINISH_PREPARED);
+	PG_TRY();
+	{
+		run(statement, query, read_only, context, params, environment, dest, completion);
+	}
+	PG_CATCH();
+	{
+		/* Behind a savepoint, no end of the transaction follows. */
+		pgraft_signals_resume(false);
+		pgraft_commit_end();
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	pgraft_signals_resume(false);
+	pgraft_reply_settle(XactLastRecEnd);
+	pgraft_commit_end();
 }
 
 /* Local sessions are not delayed or refused: they are administrators, who want to see the server as it is. */
@@ -229,12 +260,17 @@ yield_to_server(void)
 static void
 check_login(Port *port, int status)
 {
+	bool is_application;
+
 	if (previous_authentication_hook)
 		previous_authentication_hook(port, status);
 	if (pgraft_shared == NULL || status != STATUS_OK)
 		return;
 	pgraft_termination_install();
-	if (is_remote(port) && pgraft_is_application(port))
+	is_application = is_remote(port) && pgraft_is_application(port);
+	if (!am_walsender)
+		pgraft_answer_gate_install(is_application);
+	if (is_application)
 	{
 		pgraft_removal_admit();
 		yield_to_server();

@@ -23,6 +23,7 @@
 
 #include "core/sync_names.h"
 #include "net/clock.h"
+#include "server/answer_gate.h"
 #include "server/conflicts.h"
 #include "server/object_ids.h"
 #include "server/recycled_segments.h"
@@ -374,6 +375,7 @@ pgraft_step_serve(PgraftTick *tick, uint64_t term)
 	tick->busy = pgraft_step_barrier(tick);
 	if (!tick->role.sync_in_force)
 		return;
+	tick->busy |= pgraft_answers_tick();
 	open_commits(term, &conf);
 	keep_wal_for_others(tick, term);
 	hurry_first_checkpoint(tick, term);

@@ -14,12 +14,11 @@
 #include "libpq/libpq.h"
 #include "libpq/protocol.h"
 #include "miscadmin.h"
-#include "replication/syncrep.h"
-#include "storage/latch.h"
 #include "tcop/tcopprot.h"
 
 #include "server/confirm.h"
 #include "server/reply_hold.h"
+#include "server/termination.h"
 
 typedef enum ReplyState
 {
@@ -42,14 +41,11 @@ release_output(void)
 	state = REPLY_FREE;
 }
 
-/* Like pg_terminate_backend(): takes effect at the next check for interrupts. */
 static void
 end_session(void)
 {
 	state = REPLY_DISCARDED;
-	ProcDiePending = true;
-	InterruptPending = true;
-	SetLatch(MyLatch);
+	pgraft_terminate_self();
 }
 
 /*
@@ -135,14 +131,6 @@ void
 pgraft_reply_hold(PgraftRecordKind kind)
 {
 	if (state != REPLY_FREE || whereToSendOutput != DestRemote || MyProcPort == NULL)
-		return;
-	if (synchronous_commit < SYNCHRONOUS_COMMIT_REMOTE_FLUSH)
-		return;
-	/*
-	 * A transaction with an id but no WAL (temporary or unlogged tables, pg_current_xact_id()): PostgreSQL neither
-	 * flushes its record nor waits for standbys.
-	 */
-	if (kind == PGRAFT_RECORD_COMMIT && XLogRecPtrIsInvalid(XactLastRecEnd))
 		return;
 	held_kind = kind;
 	wal_before = XactLastRecEnd;

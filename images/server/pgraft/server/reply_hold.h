@@ -20,8 +20,8 @@ typedef enum PgraftRecordKind
 } PgraftRecordKind;
 
 /*
- * Stops all output to the client, except for an error raised before the record is written.  Applies only to client
- * sessions with synchronous commit, and to transactions that wrote WAL: standbys confirm no others.
+ * Stops all output to the client, except for an error raised before the record is written.  Call it only for a record
+ * that standbys will confirm.  No-op in a process without a client.
  */
 extern void pgraft_reply_hold(PgraftRecordKind kind);
 

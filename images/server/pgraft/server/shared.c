@@ -65,6 +65,9 @@ startup_shared(void)
 		ConditionVariableInit(&pgraft_shared->commits_released);
 		ConditionVariableInit(&pgraft_shared->state_changed);
 		pg_atomic_init_u32(&pgraft_shared->commits_open, 0);
+		pg_atomic_init_u64(&pgraft_shared->promotion_end, 0);
+		pg_atomic_init_u32(&pgraft_shared->promotion_confirmed, 0);
+		pg_atomic_init_u32(&pgraft_shared->answers_closed, 0);
 		pg_atomic_init_u32(&pgraft_shared->consumers_admitted, 0);
 		pg_atomic_init_u32(&pgraft_shared->commits_held, 0);
 		pg_atomic_init_u32(&pgraft_shared->role_progress, 0);

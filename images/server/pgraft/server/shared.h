@@ -174,6 +174,9 @@ typedef struct PgraftShared
 	pg_atomic_uint32 commits_open;
 	pg_atomic_uint32 consumers_admitted; /* consumer_gate.h */
 	pg_atomic_uint32 commits_held;		 /* new commits wait for a switchover */
+	pg_atomic_uint64 promotion_end; /* WAL that a majority must have before applications are answered (answer_gate.h) */
+	pg_atomic_uint32 promotion_confirmed;
+	pg_atomic_uint32 answers_closed;
 	ConditionVariable commits_released;
 	ConditionVariable state_changed;	   /* state or role changed (stream.c, wal_receiver.c) */
 	pg_atomic_uint64 logins_held_until_ms; /* CLOCK_BOOTTIME (login_hold.h) */

@@ -17,6 +17,7 @@
 
 #include "libpq/libpq-be.h"
 #include "miscadmin.h"
+#include "storage/latch.h"
 #include "tcop/tcopprot.h"
 #include "utils/wait_event.h"
 
@@ -49,4 +50,12 @@ pgraft_termination_install(void)
 	if (!has_timer)
 		ereport(DEBUG1, errmsg("pgraft: could not create the timer of this session: %m"));
 	pqsignal(SIGTERM, terminate);
+}
+
+void
+pgraft_terminate_self(void)
+{
+	ProcDiePending = true;
+	InterruptPending = true;
+	SetLatch(MyLatch);
 }

@@ -8,4 +8,7 @@
 /* A session, at its login: wraps PostgreSQL's handler of SIGTERM. */
 extern void pgraft_termination_install(void);
 
+/* Like pg_terminate_backend(): takes effect at the next check for interrupts. */
+extern void pgraft_terminate_self(void);
+
 #endif
