@@ -30,6 +30,7 @@ const postgresFacts = `
            then coalesce(pg_last_wal_replay_lsn(), '0/0')
            else pg_current_wal_flush_lsn()
          end::text as replayed_lsn,
+         not pg_is_in_recovery() and (select min_recovery_end_lsn <> '0/0' from pg_control_recovery()) as lacks_checkpoint,
          (select system_identifier from pg_control_system())::text as system_identifier,
          current_setting('synchronous_standby_names') as synchronous_names,
          current_setting('pgraft.logical_replication', true) as logical_replication,
@@ -105,6 +106,7 @@ function readPostgres(facts: SqlRow, streams: readonly SqlRow[]): PostgresView {
     systemIdentifier: String(facts['system_identifier']),
     release: /\(Debian ([^)]+)\)/.exec(String(facts['version']))?.[1],
     synchronousNames: typeof facts['synchronous_names'] === 'string' ? facts['synchronous_names'] : '',
+    ...(facts['lacks_checkpoint'] === true && { lacksCheckpoint: true }),
     checksumFailures: Number(facts['checksum_failures'] ?? 0),
     ...(facts['logical_replication'] === 'on' && { logicalReplication: true }),
     streams: streams.filter((row) => !isCopy(row)).map(readStream),

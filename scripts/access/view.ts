@@ -147,6 +147,8 @@ export type PostgresView =
       readonly release?: string | undefined;
       /** The setting synchronous_standby_names as the server has it. */
       readonly synchronousNames: string;
+      /** A primary that has finished no checkpoint since its promotion, and so cannot be rewound (R19). @default false */
+      readonly lacksCheckpoint?: boolean;
       /** Page checksum failures since the statistics were last reset. @default 0 */
       readonly checksumFailures?: number | undefined;
       /** It runs with the setting `logicalReplication`. @default false */

@@ -8,7 +8,7 @@ import { pendingRemarks } from './pending-settings.js';
 import { pressureRemarks } from './pressure-remarks.js';
 import { failoverRemarks } from './recent-failovers.js';
 import { sizeText } from './format.js';
-import { problemsOf } from './health.js';
+import { problemsOf, votersOf } from './health.js';
 import { dockerFor } from './machine-advice.js';
 import { networkRemarks } from './network.js';
 import { reportReplicaRemarks } from './report-replicas.js';
@@ -29,6 +29,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...versionRemarks(view),
     ...networkRemarks(view),
     ...failoverRemarks(view),
+    ...checkpointRemarks(view),
     ...lagRemarks(view),
     ...reportReplicaRemarks(view),
     ...pressureRemarks(view),
@@ -52,6 +53,17 @@ export function isNotableLag(bytes: number): boolean {
 function slowRemarks({ nodes }: ClusterView): string[] {
   const slow = nodes.filter(({ postgres }) => postgres.accepting && postgres.slow === true);
   return slow.map(({ container }) => `${container} is slow to answer: its machine or its disk may be overloaded`);
+}
+
+/** R19. Only another voter can take over. */
+function checkpointRemarks(view: ClusterView): string[] {
+  const primary = primaryOf(view);
+  if (primary?.postgres.accepting !== true || primary.postgres.lacksCheckpoint !== true) return [];
+  if (votersOf(view).length < 2) return [];
+  return [
+    `${primary.container} has not finished its first checkpoint as the primary: a failover now may cost it a full clone; ` +
+      `if that lasts, see ${commandName('logs', primary.name)}`,
+  ];
 }
 
 function lagRemarks(view: ClusterView): string[] {

@@ -8,6 +8,7 @@ import { openClusterSql, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
 import type { SessionOptions, Sql } from '../access/sql.js';
 import { newestTerm, primaryOf, type ClusterView } from '../access/view.js';
+import { awaitReplays } from './await-replays.js';
 import { runChecks } from './checks.js';
 import { Estimate } from './estimate.js';
 import { deadlineFor, Inspection } from './inspection.js';
@@ -38,8 +39,8 @@ const lockSettings = { idle_session_timeout: '5min' };
 
 /** @throws AbandonedError without a primary, when it changes meanwhile, or while another verification runs */
 export async function verifyCluster(live: Live, options: VerifyOptions): Promise<Verification> {
-  const view = membersOnly(await readExistingCluster(live));
-  const { end } = options;
+  const { report, end } = options;
+  const view = membersOnly(await awaitReplays(live, report, end));
   const stop = new AbortController();
   const interrupt = () => {
     stop.abort(end.reason);

@@ -5,6 +5,7 @@ import { FaultCluster, type FaultServer } from './fault-cluster.js';
 import { during } from './fault.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { Store } from './store.js';
+import { failCheckpoints } from './verbs/checkpoints.js';
 import { lose } from './verbs/losses.js';
 import { whole } from './verify.js';
 
@@ -64,13 +65,14 @@ describe('the archive after a promotion', () => {
     expect(await gaps()).toBe(0);
   });
 
-  it('takes a backup while the first checkpoint of a new primary is under way', async () => {
-    await (await cluster.primary()).query('CREATE TABLE unsaved AS SELECT generate_series(1, 200000)');
+  it('takes a backup before a new primary has finished a checkpoint', async () => {
     const promoted = await standby();
-    await promote(promoted);
     const isBehind = `SELECT lpad(upper(to_hex(timeline_id)), 8, '0') < left(pg_walfile_name(pg_current_wal_lsn()), 8) AS is
       FROM pg_control_checkpoint()`;
-    expect(await promoted.query(isBehind)).toEqual([{ is: true }]);
+    await during(failCheckpoints(promoted), async () => {
+      await promote(promoted);
+      expect(await promoted.query(isBehind)).toEqual([{ is: true }]);
+    });
     await store.backUp();
   });
 

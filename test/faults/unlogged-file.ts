@@ -19,7 +19,7 @@ export async function leaveUnloggedFile(cluster: FaultCluster): Promise<FaultSer
   await whole(cluster, deadline);
   const primary = await cluster.primary();
 
-  // These flush the WAL of an open transaction. The checkpoint after the promotion is still writing pages.
+  // These flush the WAL of an open transaction.
   await primary.exec('pkill', '-STOP', '--full', '^postgres: .*(walwriter|background writer|checkpointer)');
   const session = new pg.Client({ ...primary.endpoint, ...application }).on('error', () => undefined);
   await session.connect();

@@ -4,6 +4,7 @@ import { major } from '../support/postgres-version.js';
 import { docker } from '../support/shell.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
+import { checkpointObstacle, failCheckpoints } from './verbs/checkpoints.js';
 import { kill, start } from './verbs/containers.js';
 import { makeSegmentsReady } from './verbs/segments.js';
 import { leaveUnloggedFile } from './unlogged-file.js';
@@ -39,10 +40,10 @@ describe('after a failover', () => {
     cluster.remove();
   });
 
-  it('the new primary forces no checkpoint, and the old one is rewound before it has one of its own', async () => {
+  it('the old primary is rewound before the new one has a checkpoint of its own', async () => {
     const primary = await cluster.primary();
     await shareCheckpoint(primary);
-    // so much to write that PostgreSQL would take minutes for it
+    for (const standby of cluster.others(primary)) await failCheckpoints(standby).inject();
     await primary.query(
       "CREATE TABLE changed AS SELECT g AS id, repeat('x', 1000) AS line FROM generate_series(1, 20000) AS g",
       [],
@@ -61,6 +62,8 @@ describe('after a failover', () => {
       `SELECT lpad(to_hex(timeline_id), ${ofTimeline}, '0') = lower(left(pg_walfile_name(pg_current_wal_lsn()), ${ofTimeline})) AS own
          FROM pg_control_checkpoint()`,
     );
+    // the rewind has copied the obstacle
+    for (const server of cluster.servers) await failCheckpoints(server).heal();
     expect(checkpoint).toEqual([{ own: false }]);
   });
 
@@ -144,19 +147,18 @@ describe('after a failover', () => {
     const [promoted] = cluster.others(first) as [FaultServer];
     await asSuperuser(
       first,
-      // the checkpoint after the promotion takes minutes for these pages, and writes them first
-      "CREATE TABLE ballast AS SELECT repeat('x', 1000) FROM generate_series(1, 10000)",
       // a reader would prune a full page, and log that
       'CREATE TABLE account WITH (autovacuum_enabled = off) AS SELECT generate_series(1, 100) AS id',
       "BEGIN; DELETE FROM account WHERE id <= 50; PREPARE TRANSACTION 'half'",
     );
     await shareCheckpoint(first);
+    await failCheckpoints(promoted).inject();
     await first.query('SELECT pgraft_transfer_leadership($1)', [promoted.id], undefined, 30_000);
     await whole(cluster, 30_000);
     const senders = await asSuperuser(promoted, "SELECT string_agg(pid::text, ' ') FROM pg_stat_replication");
     const count = 'SELECT count(*) FROM account';
     const alone = [`\\! kill -STOP ${senders}`, 'SET synchronous_commit = local', "COMMIT PREPARED 'half'"];
-    expect(await asSuperuser(promoted, ...alone, count, 'CHECKPOINT')).toBe('50');
+    expect(await asSuperuser(promoted, ...alone, count, `\\! rm ${checkpointObstacle}`, 'CHECKPOINT')).toBe('50');
     await kill(promoted).inject();
     await asSuperuser(await cluster.primary(), "ROLLBACK PREPARED 'half'", 'CHECKPOINT');
     await start(promoted);

@@ -108,6 +108,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   disk: { long: ['faults/disk'] },
   overload: { long: ['faults/overload'] },
   'moving-votes': { long: ['faults/moving-vote'] },
+  'second-failovers': { long: ['faults/second-failover'] },
   hangs: { long: ['faults/hung-processes'] },
   hosts: { long: inside('hosts', 'encryption move operate restore-database returned rig roles upgrade') },
   'preferred-primary': { long: ['extension/server/preferred-primary', 'cluster/preferred-primary'] },
@@ -160,7 +161,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     deeper: [
       'extension/restore/damage',
       ...inside('faults', 'answers archive-promotions cut-record failover hung-processes linked-wal losses'),
-      ...inside('faults', 'slow-replay standby unreplayed-wal verification way-back'),
+      ...inside('faults', 'new-primary slow-replay standby unreplayed-wal verification way-back'),
     ],
   },
   'sites-18': { version: 18, deeper: inside('cluster/sites', 'delayed interrupted') },

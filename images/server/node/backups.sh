@@ -211,7 +211,7 @@ backup_problem() {
 }
 
 # checkpoint_after_promotion: pgBackRest refuses a server whose pg_control names an older timeline, as it does until the
-# first checkpoint after a promotion has ended. That one is spread over minutes.
+# first checkpoint after a promotion has ended.
 checkpoint_after_promotion() {
   local behind="SELECT timeline_id <> ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int FROM pg_control_checkpoint()"
   if [[ "$(local_query "$behind")" != f ]]; then # also without an answer: a needless checkpoint only takes time

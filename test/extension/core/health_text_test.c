@@ -18,6 +18,14 @@ check_lacks(const char *piece)
 		CHECK_FAIL("%s is in:\n%s", piece, response_bytes);
 }
 
+TEST(a_standby_that_refuses_applications_is_none_for_the_poolers)
+{
+	view_server(2);
+	view.server.running = false;
+	CHECK_INT(ask("/events"), 200);
+	check_has("\"role\":\"waiting\"");
+}
+
 TEST(a_role_is_one_line_with_its_keys_in_order)
 {
 	view_server(2);

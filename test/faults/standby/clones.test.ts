@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { major } from '../../support/postgres-version.js';
 import { during } from '../fault.js';
+import { failCheckpoints } from '../verbs/checkpoints.js';
 import { kill, start } from '../verbs/containers.js';
 import { fillDisk } from '../verbs/disk.js';
 import { blockStreaming } from '../verbs/network.js';
@@ -33,8 +34,7 @@ describe('a clone', () => {
     await asSuperuser(primary, "CREATE TABLE large AS SELECT repeat('x', 1000) FROM generate_series(1, 100000)");
     await asSuperuser(primary, 'CHECKPOINT');
     await becomesTrue(one, "to_regclass('large') IS NOT NULL");
-    // the checkpoint after the promotion takes minutes for these pages
-    await asSuperuser(primary, 'CREATE TABLE dirty AS TABLE large LIMIT 10000');
+    await failCheckpoints(one).inject();
     await primary.query('SELECT pgraft_transfer_leadership($1)', [one.id], undefined, 30_000);
     await whole(cluster, 30_000);
     const senders = await asSuperuser(one, "SELECT string_agg(pid::text, ' ') FROM pg_stat_replication");
@@ -45,6 +45,7 @@ describe('a clone', () => {
       'INSERT INTO note VALUES (1)',
     );
     await kill(one).inject();
+    await failCheckpoints(one).heal();
     await (await cluster.primary()).query('INSERT INTO note VALUES (2)', [], undefined, 30_000);
     await one.onVolume(`fallocate --length $(($(df --output=avail -B1 . | tail -1) - ${200 * megabyte})) filler`);
 

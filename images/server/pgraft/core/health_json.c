@@ -211,12 +211,14 @@ pgraft_write_history(PgraftText *text, const PgraftHealth *health)
 	pgraft_text_add(text, "]\n");
 }
 
-/* Poolers of every version send reads to each "standby". */
+/* Poolers of every version send reads to each "standby", so one that refuses applications is none. */
 static const char *
 event_role(const PgraftHealth *health)
 {
 	if (health->server.role == PGRAFT_ROLE_STANDBY && pgraft_health_is_report_replica(health))
 		return "report";
+	if (health->server.role == PGRAFT_ROLE_STANDBY && !health->server.running)
+		return pgraft_server_role_name(PGRAFT_ROLE_WAITING);
 	return pgraft_server_role_name(health->server.role);
 }
 

@@ -14,6 +14,7 @@
 #include "server/commit_hold.h"
 #include "server/describe_server.h"
 #include "server/gate.h"
+#include "server/own_wal.h"
 #include "server/removal.h"
 #include "server/shared.h"
 
@@ -40,7 +41,8 @@ describe_recovery(PgraftServerFacts *server)
 	TimestampTz newest = GetLatestXTime();
 
 	server->removed = pgraft_is_removed();
-	server->running = HotStandbyActive() && !server->removed && !pgraft_is_unconfirmed();
+	server->running =
+		HotStandbyActive() && !server->removed && !pgraft_is_unconfirmed() && !pgraft_own_wal_is_unreplayed();
 	server->replayed_lsn = GetXLogReplayRecPtr(NULL);
 	server->written_lsn = Max(GetWalRcvFlushRecPtr(NULL, NULL), server->replayed_lsn);
 	server->replayed_at_ms = newest == 0 ? 0 : unix_ms(newest);

@@ -18,6 +18,7 @@
 #include "net/clock.h"
 #include "net/files.h"
 #include "net/raft/formation.h"
+#include "server/own_wal.h"
 #include "server/removal.h"
 #include "server/settings.h"
 #include "server/shared.h"
@@ -102,6 +103,10 @@ pgraft_removal_admit(void)
 			errdetail(
 				"It may have been replaced while it was down or cut off, and then its data is not kept up to date."),
 			errhint("Connect to another server. This one accepts sessions once it reaches a majority."));
+	if (pgraft_own_wal_is_unreplayed())
+		ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW), errmsg(PGRAFT_OWN_WAL_MESSAGE),
+				errdetail("Until then its tables may show a state that never existed."),
+				errhint("Connect to another server, or try again. If this lasts, see the status of the cluster."));
 }
 
 void

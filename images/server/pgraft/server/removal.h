@@ -26,7 +26,7 @@ extern bool pgraft_is_unconfirmed(void);
 /* Is this authenticated, remote session an application's, and not that of a member or a command? */
 extern bool pgraft_is_application(const Port *port);
 
-/* Call after the authentication of an application.  FATAL if this server is removed or unconfirmed. */
+/* Call after the authentication of an application.  FATAL if this server is removed or unconfirmed, and for R48. */
 extern void pgraft_removal_admit(void);
 
 /* Role worker, on each tick.  Ends the applications' sessions if this server is removed or unconfirmed. */

@@ -22,6 +22,7 @@
 #include "core/server_role.h"
 #include "server/event_queue.h"
 #include "server/login_hold.h"
+#include "server/own_wal.h"
 #include "server/removal.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
@@ -266,6 +267,7 @@ pgraft_role_main(Datum arg)
 	while (!ShutdownRequestPending)
 	{
 		PgraftDecision decision;
+		int wait_ms;
 
 		MemoryContextSwitchTo(per_iteration);
 		MemoryContextReset(per_iteration);
@@ -283,8 +285,9 @@ pgraft_role_main(Datum arg)
 
 		/* Last, because it writes files, and fencing a deposed primary must not wait for that. */
 		pgraft_events_tick(tick.raft.leader_id, &tick.state);
+		wait_ms = pgraft_own_wal_tick() ? BUSY_WAIT_MS : sleep_ms(&tick, decision);
 		pgraft_note_progress();
-		WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, sleep_ms(&tick, decision), wait_event);
+		WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, wait_ms, wait_event);
 		ResetLatch(MyLatch);
 	}
 	/* Status 1 makes the postmaster restart a terminated worker, except during shutdown. */

@@ -12,6 +12,7 @@
 #include "storage/proc.h"
 #include "storage/shmem.h"
 
+#include "server/own_wal.h"
 #include "server/role_settings.h"
 #include "server/settings.h"
 #include "server/shared.h"
@@ -95,6 +96,8 @@ startup_shared(void)
 		pgraft_want_present_settings();
 	}
 	LWLockRelease(AddinShmemInitLock);
+	if (!found)
+		pgraft_own_wal_init();
 }
 
 void

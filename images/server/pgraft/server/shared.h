@@ -140,6 +140,7 @@ typedef struct PgraftShared
 	int32_t transfer_to;					  /* requests a leadership transfer; 0: none */
 	PgraftStall stall;						  /* as leader; private to the role worker */
 	bool slots_dropped;						  /* the slots of the server's previous run */
+	bool own_wal_has_gap;					  /* own_wal.h; private to the role worker */
 	int sync_generation;					  /* of the newest include file */
 	uint64 barrier_reached;					  /* ticket; wake the consensus worker after a change */
 	char switchover_error[PGRAFT_VALUE_SIZE]; /* why the preparation failed; "": it did not */
@@ -166,8 +167,9 @@ typedef struct PgraftShared
 
 	/* written by the role worker, read without the lock */
 	pg_atomic_uint64 wanted[PGRAFT_N_GUARDED]; /* hashes of the values */
-	pg_atomic_uint32 role_progress;			   /* counts its ticks, and the rounds of long work within one */
-	pg_atomic_uint32 stop_is_planned;		   /* it has stopped a standby, whose vote goes to the next process (R41) */
+	pg_atomic_uint64 own_wal_end;	  /* applications wait for replay to get there (own_wal.h); 0: they do not */
+	pg_atomic_uint32 role_progress;	  /* counts its ticks, and the rounds of long work within one */
+	pg_atomic_uint32 stop_is_planned; /* it has stopped a standby, whose vote goes to the next process (R41) */
 
 	/* without the lock */
 	ConditionVariable request_settled;

@@ -13,6 +13,7 @@
 #include "core/server_role.h"
 #include "net/files.h"
 #include "server/gate.h"
+#include "server/own_wal.h"
 #include "server/settings.h"
 #include "server/shared.h"
 #include "server/sql_text.h"
@@ -196,6 +197,8 @@ pgraft_get_cluster_status(PG_FUNCTION_ARGS)
 	pgraft_copy_role(&role);
 	if (summary.hung_part != PGRAFT_PART_NONE)
 		strlcpy(role.message, pgraft_hang_cause(summary.hung_part), sizeof role.message);
+	else if (role.message[0] == '\0' && pgraft_own_wal_is_unreplayed())
+		strlcpy(role.message, PGRAFT_OWN_WAL_MESSAGE, sizeof role.message);
 	fill_status(values, nulls, &raft, &summary, &role);
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(description), values, nulls)));
 }

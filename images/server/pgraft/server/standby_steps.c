@@ -15,6 +15,7 @@
 #include "net/clock.h"
 #include "server/conflicts.h"
 #include "server/member_stream.h"
+#include "server/own_wal.h"
 #include "server/removal.h"
 #include "server/replay_waits.h"
 #include "server/role_steps.h"
@@ -130,7 +131,8 @@ add_unreadable_wal(const PgraftTick *tick, PgraftWalEnd *wal)
 static void
 make_report(PgraftTick *tick, uint64_t term)
 {
-	const bool trusted = has_primary(tick, term) && !tick->role.incomplete && !tick->reads_all_wal;
+	const bool trusted =
+		!pgraft_own_wal_has_gap() && has_primary(tick, term) && !tick->role.incomplete && !tick->reads_all_wal;
 	PgraftReport *report = &tick->report;
 	PgraftWalEnd wal;
 	XLogRecPtr end;

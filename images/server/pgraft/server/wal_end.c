@@ -22,6 +22,7 @@
 #include "core/rejoin_file.h"
 #include "net/clock.h"
 #include "server/history.h"
+#include "server/role_steps.h"
 #include "server/wal_end.h"
 
 /* Time limit per call, since the role worker has other duties. */
@@ -309,18 +310,34 @@ pgraft_wal_withdraw_give_up(void)
 		(void) durable_unlink(PGRAFT_GIVE_UP_WAL_FILE, ERROR);
 }
 
+static XLogReaderState *
+begin_scan(WalScan *scan)
+{
+	XLogReaderState *reader = XLogReaderAllocate(wal_segment_size, NULL, XL_ROUTINE(.page_read = read_page), scan);
+
+	if (reader == NULL)
+		ereport(ERROR, errcode(ERRCODE_OUT_OF_MEMORY), errmsg("out of memory"));
+	*scan = (WalScan){.history = readTimeLineHistory(pgraft_newest_timeline()), .fd = -1};
+	return reader;
+}
+
+static void
+end_scan(WalScan *scan, XLogReaderState *reader)
+{
+	XLogReaderFree(reader);
+	close_segment(scan);
+	list_free_deep(scan->history);
+}
+
 bool
 pgraft_wal_end(bool trusted, bool whole, PgraftWalEnd *wal)
 {
 	static XLogRecPtr verified = InvalidXLogRecPtr; /* up to here; a standby's WAL only grows */
-	WalScan scan = {.history = readTimeLineHistory(pgraft_newest_timeline()), .fd = -1};
-	XLogReaderRoutine routine = {.page_read = read_page};
-	XLogReaderState *reader = XLogReaderAllocate(wal_segment_size, NULL, &routine, &scan);
+	WalScan scan;
+	XLogReaderState *reader = begin_scan(&scan);
 	XLogRecPtr begin;
 	bool found;
 
-	if (reader == NULL)
-		ereport(ERROR, errcode(ERRCODE_OUT_OF_MEMORY), errmsg("out of memory"));
 	verified = Max(verified, GetXLogReplayRecPtr(NULL));
 	*wal = (PgraftWalEnd){.end = trusted ? near_end(&scan, reader, verified) : verified};
 	begin = record_before(reader, wal->end);
@@ -332,10 +349,31 @@ pgraft_wal_end(bool trusted, bool whole, PgraftWalEnd *wal)
 		verified = wal->end;
 	if (found && !trusted && whole)
 		look_behind_damage(&scan, reader, wal);
-	XLogReaderFree(reader);
-	close_segment(&scan);
-	list_free_deep(scan.history);
+	end_scan(&scan, reader);
 	return found;
+}
+
+PgraftWalEnd
+pgraft_wal_written_end(void)
+{
+	WalScan scan;
+	XLogReaderState *reader = begin_scan(&scan);
+	PgraftWalEnd wal = {.end = GetXLogReplayRecPtr(NULL)};
+	char *error;
+
+	/* With that permission WAL ends at its first damage, so none may be skipped. */
+	if (access(PGRAFT_GIVE_UP_WAL_FILE, F_OK) != 0)
+		wal.end = near_end(&scan, reader, wal.end);
+	scan.furthest = record_before(reader, wal.end);
+	XLogBeginRead(reader, scan.furthest);
+	while (XLogReadRecord(reader, &error) != NULL)
+	{
+		wal.end = Max(wal.end, reader->EndRecPtr);
+		pgraft_note_progress();
+	}
+	look_behind_damage(&scan, reader, &wal);
+	end_scan(&scan, reader);
+	return wal;
 }
 
 /* The timeline from whose file a standby gets this segment.  A timeline's first segment includes the parent's part. */

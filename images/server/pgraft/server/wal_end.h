@@ -39,6 +39,12 @@ typedef struct PgraftWalEnd
  */
 extern bool pgraft_wal_end(bool trusted, bool whole, PgraftWalEnd *wal);
 
+/*
+ * How far whole data has written WAL, also behind damage, unless the operator has given that up.  Call it when
+ * pgraft_wal_end() may be called.  It reads only the last segments, so `damage` is set only where a `trusted` scan stops.
+ */
+extern PgraftWalEnd pgraft_wal_written_end(void);
+
 /* Withdraws the operator's permission to give up WAL behind damage: it holds for one promotion or one primary. */
 extern void pgraft_wal_withdraw_give_up(void);
 
