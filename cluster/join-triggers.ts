@@ -3,7 +3,7 @@ import type { HookCluster } from './hook-input.js';
 import { isActive } from './hosts.js';
 import { versionOfImage } from './image-tag.js';
 import { oldestVersion } from './postgres-version.js';
-import { postgresConfLines, restartSettingsIn } from './settings/postgres.js';
+import { maxConsumersIn, postgresConfLines, restartSettingsIn } from './settings/postgres.js';
 import { tlsTrigger } from './tls.js';
 
 /** An undefined value is no trigger. */
@@ -24,6 +24,7 @@ export function settingTriggers({
     settings: reloadable,
     // and checks that these have come into force, which a lowered limit may fail to
     restart: postgresConfLines(restartSettingsIn(server.environment)) || undefined,
+    consumers: maxConsumersIn(server.environment)?.toString(),
     backup: backup && JSON.stringify(backup),
     tls: tls && tlsTrigger(tls),
     names: names.concat(clusterName).join() || undefined,

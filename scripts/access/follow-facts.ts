@@ -25,6 +25,8 @@ const schema = z.object({
   /** Seconds since the oldest WAL that it has not replayed was archived; set once it has read the archive. */
   lag: figure,
   behind: z.literal('yes').optional(),
+  /** Its replay is paused. */
+  paused: z.literal('yes').optional(),
   /** Why it gets no further WAL. */
   problem: message,
 });

@@ -1,4 +1,4 @@
-/** The servers' record that a hook, not the user, has paused failover. The next deploy resumes it, from any checkout. */
+/** The record that a hook has paused failover on servers of 0.2.0 or older. The next deploy resumes it, from any checkout. */
 import * as z from 'zod';
 import { readRecord, recordPath } from '../../cluster/cluster-record.js';
 import { projectDirectory } from '../lib/paths.js';

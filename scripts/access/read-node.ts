@@ -48,6 +48,7 @@ const streamFacts = `
 const raftFacts = `
   select state, current_term, leader_id, role, writable, synchronous_in_force, quorum_met, commit_index, failover_enabled,
          message, promotion_term, promotion_node_id, promotion_timeline,
+         current_setting('pgraft.pause_limit', true)::int as pause_limit,
          current_setting('pgraft.network', true) as network, current_setting('pgraft.preference', true) as preference
     from pgraft_get_cluster_status()`;
 
@@ -160,6 +161,7 @@ function readRaft(row: SqlRow | undefined): RaftView {
     quorumMet: row['quorum_met'] === true,
     commitIndex: Number(row['commit_index']),
     failoverEnabled: row['failover_enabled'] === true,
+    pauseLimit: row['pause_limit'] as number | null,
     promotion: readPromotion(row),
     message: typeof row['message'] === 'string' ? row['message'] : undefined,
     network: readNetwork(row['network']),

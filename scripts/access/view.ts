@@ -76,6 +76,8 @@ export interface ClusterView {
   readonly verification?: Verification | null | undefined;
   /** Undefined if the cluster was never upgraded, or that was not read. */
   readonly upgrade?: UpgradeRecord | undefined;
+  /** Of a standby cluster: how far a promotion is recorded (safety.md R46). @default - none is, or that was not read */
+  readonly promotionStage?: 'asked' | 'accepted' | undefined;
   /** The details that a server was asked for in vain; undefined if none were read. */
   readonly unchecked?: readonly Unchecked[];
 }
@@ -200,6 +202,11 @@ export type RaftView =
       readonly quorumMet: boolean;
       readonly commitIndex: number;
       readonly failoverEnabled: boolean;
+      /**
+       * The seconds after which the servers end a deploy's pause of failover; 0 without such a pause. Null if this
+       * server's version cannot do that, and undefined if it could not be queried.
+       */
+      readonly pauseLimit?: number | null | undefined;
       /** The newest recorded promotion that it knows; undefined when it knows none. */
       readonly promotion?: Promotion | undefined;
       /** The extension's explanation of what blocks the server's role, if anything. */
@@ -324,4 +331,14 @@ export function pickPrimary(view: ClusterView): Named {
   throw new UserError(
     `no server accepts writes now; see ${commandName('status')}, or name the server you mean: ${others}`,
   );
+}
+
+/** Whether failover is paused by a deploy, for a limited time (safety.md R49). */
+export function hasTimedPause({ raft }: NodeView): boolean {
+  return raft.available && (raft.pauseLimit ?? 0) > 0;
+}
+
+/** False if a server is of a version that would never end such a pause. */
+export function canTimePause({ nodes }: ClusterView): boolean {
+  return !nodes.some(({ raft }) => raft.available && raft.pauseLimit === null);
 }

@@ -76,7 +76,11 @@ function firstSteps({ nodes }: ClusterChanges): string[] {
   ];
 }
 
-function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, unhealthy }: Facts): string[] {
+function stepsOf(
+  parts: Parts,
+  { image, reloads }: ClusterChanges,
+  { primary, unhealthy, lowersAfterRoll }: Facts,
+): string[] {
   const { added, replaced, updated, restored, restarted, primaryFirst } = parts;
   const lost = parts.removed.filter(({ abandoned }) => abandoned === true);
   const removed = parts.removed.filter((node) => !lost.includes(node));
@@ -96,13 +100,15 @@ function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, un
         : `${containers(removed)}: each leaves the Raft group, one after another${transfer}; then its container and volume are removed`,
     );
   }
-  const rules = { primary: primary?.id, primaryFirst };
+  const lowersLater = primaryFirst && lowersAfterRoll === true;
+  const rules = { primary: primary?.id, primaryFirst: primaryFirst && !lowersLater };
   const [idle, ...serving] = rollOrder(replaced, ({ id }) => !unhealthy.includes(id), rules);
   steps.push(...idleSteps(idle, replaced.length), ...rollSteps(serving, rules));
   if (updated.length > 0) steps.push(`${containers(updated)}: changed in place, without a restart`);
   if (added.length > 0)
     steps.push(`${containers(added)}: made, then added one by one, each once it has copied the data`);
   if (reloads.length > 0) steps.push('every server reloads its settings; no container is touched for that');
+  if (lowersLater) steps.push('every server is restarted for the lowered limit, one at a time, whichever leads first');
   if (restarted.length > 0) steps.push(`${containers(restarted)}: restarted, one at a time, for settings that need it`);
   return steps;
 }

@@ -2,6 +2,7 @@
 import type { Machine } from '../../cluster/hosts.js';
 import type { StandbySettings } from '../../cluster/settings/standby.js';
 import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
+import { lowersAfterRoll } from '../status/pause.js';
 import { findNode, primaryOf, type ClusterView } from '../access/view.js';
 import type { Comparison } from '../verify/comparison.js';
 import type { CatalogReview } from './catalog.js';
@@ -137,6 +138,8 @@ export interface Facts {
   readonly unhealthy: readonly number[];
   /** No server's container is running. */
   readonly stopped: boolean;
+  /** The servers are too old to take a lowered limit in the roll. @default false */
+  readonly lowersAfterRoll?: true;
 }
 
 export function factsOf({
@@ -164,6 +167,7 @@ export function factsOf({
     primary: primary === undefined ? undefined : { id: primary.id, container: primary.container },
     problems: problemsOf(view),
     unhealthy: view.nodes.map(({ id }) => id).filter((id) => problemOf(view, id) !== undefined),
+    ...(lowersAfterRoll(view) && { lowersAfterRoll: true }),
     stopped: !view.nodes.some(({ docker }) =>
       ['running', 'paused', 'restarting', 'unreachable'].includes(docker.status),
     ),

@@ -9,6 +9,7 @@ import { problemOf, quorumOf, votersOf } from './health.js';
 import { sizeText } from './format.js';
 import { unaskedLeader } from './machine-advice.js';
 import { apartReason, uncheckedLinks } from './network.js';
+import { blockingPause, pauseReason } from './pause.js';
 import { synchronousSetOf } from './synchronous-set.js';
 import { disagreementReason } from './verification-lines.js';
 import {
@@ -89,6 +90,8 @@ export function whyNoPrimary(view: ClusterView): string {
   const leader = leaderOf(view);
   const hint = `it usually takes seconds; if it lasts, see ${commandName('logs')}`;
   if (leader === undefined) return `no server leads in term ${newestTerm(view)}: an election is under way; ${hint}`;
+  const pause = blockingPause(view);
+  if (pause !== undefined) return pause;
   const problem = leader.raft.available ? leader.raft.message : undefined;
   const why = problem === undefined ? '' : ` (${problem})`;
   return `${leader.container} leads and accepts no writes yet${why}: a failover is under way; ${hint}`;
@@ -99,7 +102,7 @@ function reasonsAgainst(view: ClusterView, primary: NodeView): string[] {
     disagreementReason(view),
     sizeReason(view),
     readinessReason(view, primary),
-    pauseReason(primary),
+    pauseReason(view, primary),
     settingReason(view, primary),
     confirmationReason(view, primary),
     apartReason(
@@ -146,11 +149,6 @@ function readyStandbys(view: ClusterView, primary: NodeView): NodeView[] {
 /** The server votes, and can be promoted or confirm commits. A Raft message means that its role is blocked. */
 function isReady({ raft }: NodeView): boolean {
   return raft.available && raft.message === undefined && raft.role !== 'rejoining';
-}
-
-function pauseReason({ raft }: NodeView): string | undefined {
-  if (!raft.available || raft.failoverEnabled) return undefined;
-  return 'failover is paused (failover_enabled is false): only the last primary is promoted; set it to true again';
 }
 
 function settingReason(view: ClusterView, { container, raft }: NodeView): string | undefined {

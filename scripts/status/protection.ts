@@ -51,7 +51,9 @@ function exposedVolumes(view: ClusterView, volumes: readonly string[], holders: 
 
 export function protectionLines({ protection }: ClusterView): string[] {
   if (protection === undefined) return [];
-  return [`Data protection: ${protection.exposed.length === 0 ? 'on' : 'incomplete'}`];
+  return [
+    `Data protection: ${protection.exposed.length === 0 ? 'on; a deploy with protectData: false ends it' : 'incomplete'}`,
+  ];
 }
 
 /** Terraform does not know the holders, so a plain deploy sees nothing to repair. */

@@ -1,5 +1,6 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
 import { addressOf } from '../../cluster/endpoints.js';
+import { majority } from '../../cluster/quorum.js';
 import { readVerification } from '../access/verification-record.js';
 import { readAccessProblems } from './access.js';
 import { readBackups } from './backups.js';
@@ -21,9 +22,10 @@ import { withoutReportSettings } from './report-replicas.js';
 import { readSettingDifferences } from './setting-differences.js';
 import { poolerProblems, readExporters, readPoolers } from './sidecars.js';
 import { readSlots } from './slots.js';
-import { standbyOf } from './standby.js';
+import { followFactsOf, standbyOf } from './standby.js';
 import { openDetailReader, type DetailReader } from './unchecked.js';
 import { readUpgrade } from './upgrade.js';
+import { readSiteIfKnown } from '../access/site.js';
 import type { Sql } from '../access/sql.js';
 import { answeringServers, primaryOf, whyBusy, type ClusterView } from '../access/view.js';
 import { readVersionView } from './version.js';
@@ -47,7 +49,11 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   if (cluster === undefined) return undefined;
   // its companions wait for the promotion, and the other details are a primary's
   if (standbyOf(cluster) !== undefined)
-    return { ...cluster, tls: await readTlsView(docker, { ...objects, poolers: [] }, cluster) };
+    return {
+      ...cluster,
+      promotionStage: await readPromotionStage(docker, cluster),
+      tls: await readTlsView(docker, { ...objects, poolers: [] }, cluster),
+    };
   const isSlow = cluster.nodes.some(({ postgres }) => postgres.accepting && postgres.slow === true);
   const asksAgain = isSlow && poolerProblems({ ...cluster, poolers: quickly }).length > 0;
   const view = { ...cluster, poolers: asksAgain ? await readPoolers(docker, objects, poolersDeadlines.slow) : quickly };
@@ -78,6 +84,16 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
     tls,
     unchecked,
   };
+}
+
+/** The servers show a promotion only once they end their recovery. Reading a stopped one would start a container. */
+async function readPromotionStage(
+  docker: Docker,
+  { prefix, nodes }: ClusterView,
+): Promise<ClusterView['promotionStage']> {
+  if (nodes.filter((node) => followFactsOf(node) !== undefined).length < majority(nodes.length)) return undefined;
+  const stage = (await readSiteIfKnown(prefix, docker)).promotion?.stage;
+  return stage === 'asked' || stage === 'accepted' ? stage : undefined;
 }
 
 /** A server that has just been waited for in vain is not waited for with each detail. */

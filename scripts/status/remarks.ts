@@ -13,6 +13,7 @@ import { dockerFor } from './machine-advice.js';
 import { networkRemarks } from './network.js';
 import { reportReplicaRemarks } from './report-replicas.js';
 import { logicalSlotRemarks } from './slot-lines.js';
+import { promotionRemarks } from './standby.js';
 import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
 import { versionRemarks } from './version.js';
@@ -25,6 +26,7 @@ const notableLag = 16 * 1024 * 1024;
 export function remarksOf(view: ClusterView): string[] {
   return [
     ...uncheckedRemarks(view, problemsOf(view)),
+    ...promotionRemarks(view),
     ...slowRemarks(view),
     ...versionRemarks(view),
     ...networkRemarks(view),

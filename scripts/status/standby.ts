@@ -47,7 +47,8 @@ export function standbyProblems(
   { role }: StandbyView,
   ofProcess: (node: NodeView) => string | undefined,
 ): string[] {
-  if (role === 'promoting') return [`a promotion is not finished; if none is running, run ${commandName('promote')}`];
+  if (role === 'promoting' || view.promotionStage === 'accepted')
+    return [`a promotion is not finished; if none is running, run ${commandName('promote')}`];
   if (role === 'demoted') {
     const message = view.nodes.map(stateOf).find((state) => state?.site === 'demoted')?.message;
     return [`it ${message || 'is demoted'}; ${afterDemotion}`];
@@ -58,6 +59,14 @@ export function standbyProblems(
       facts?.replayed === undefined ? (facts?.fault ?? ofProcess(node) ?? whyNoPosition(node)) : followProblem(facts);
     return problem === undefined ? [] : [`${node.container}: ${problem}`];
   });
+}
+
+/** This cluster still follows, and may be deployed, so it is no problem of its own. */
+export function promotionRemarks({ promotionStage }: ClusterView): string[] {
+  if (promotionStage !== 'asked') return [];
+  return [
+    `a promotion has begun, so its source may accept no writes; if none is running, ${commandName('promote')} goes on and ${commandName('promote', '--undo')} takes it back`,
+  ];
 }
 
 export const afterDemotion =
@@ -71,7 +80,11 @@ function whyNoPosition({ entryPoint }: NodeView): string {
   return 'its lag is not known: PostgreSQL has not reported its replay position';
 }
 
-function followProblem({ problem, lag, delay }: FollowFacts): string | undefined {
+function followProblem({ problem, paused, lag, delay }: FollowFacts): string | undefined {
+  if (paused !== undefined) {
+    const hold = `its replay is paused; after an interrupted promotion, ${commandName('promote', '--force')} with the same options goes on, and ${commandName('start')} resumes the replay`;
+    return problem === undefined ? hold : `${problem}; ${hold}`;
+  }
   if (problem !== undefined) return problem;
   if (lag === undefined) return 'it has not read the archive yet';
   return lag - delay > lagLimit ? `it lags by ${durationText(lag)}` : undefined;

@@ -12,7 +12,7 @@ import { protectionLines } from './protection.js';
 import { isNotableLag, remarksOf } from './remarks.js';
 import { reportReplicaLines } from './report-replicas.js';
 import { slotLines } from './slot-lines.js';
-import { followFactsOf, followText, sourceLine, standbyOf, type StandbyView } from './standby.js';
+import { followFactsOf, followText, promotionRemarks, sourceLine, standbyOf, type StandbyView } from './standby.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
 import { verificationLines } from './verification-lines.js';
 import {
@@ -74,7 +74,11 @@ function standbyBlocks(view: ClusterView, standby: StandbyView, paint: Paint): s
     [paint.heading('=== PostgreSQL Status ==='), ...postgresLines(view, paint)],
     ...(standby.source === undefined ? [] : [[paint.heading('=== Standby Cluster ==='), ...following]]),
     ...(view.tls === undefined ? [] : [[paint.heading('=== TLS ==='), ...tlsLines(view.tls)]]),
-    [paint.heading('=== Health ==='), ...verdictLines(view, paint)],
+    [
+      paint.heading('=== Health ==='),
+      ...verdictLines(view, paint),
+      ...promotionRemarks(view).map((remark) => paint.notable(`- ${remark}`)),
+    ],
   ];
 }
 

@@ -138,6 +138,7 @@ describe('a cluster whose size was given by a flag', () => {
     const first = project.start({ PATH }, { started: (id) => (pid = id) });
     try {
       await eventually('the pause', () => existsSync(paused), Boolean, 180_000);
+      expect(await isEnabled()).toBe('f');
       const refused = await second();
       expect(refused.output).toContain(`"npm start" is under way on cluster ${project.prefix}`);
       expect(refused.status).toBe(1);
@@ -149,7 +150,6 @@ describe('a cluster whose size was given by a flag', () => {
       writeFileSync(ended, '');
       await first;
     }
-    expect(await isEnabled()).toBe('f');
 
     declare();
     succeeded(await second());

@@ -99,6 +99,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   },
   'interrupted-deploys': { long: ['faults/interruption/campaign'] },
   'interrupted-operations': { long: inside('faults/interruption', 'at-once operations docker-operations') },
+  'dead-runner': { long: ['cluster/dead-runner', 'faults/mixed-pause'] },
   'docker-away': { long: ['faults/interruption/docker'] },
   'killed-deploys': { long: ['faults/kills'] },
   damage: { long: inside('faults', 'damage standby') },

@@ -5,13 +5,14 @@
 readonly stale_listing_seconds=60
 
 readonly replay_facts="SELECT pg_last_wal_replay_lsn() - '0/0', pg_last_wal_replay_lsn(), extract(epoch FROM pg_last_xact_replay_timestamp()),
-  EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval')
+  EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval'),
+  pg_is_wal_replay_paused()
   WHERE pg_is_in_recovery()"
 
 # read_follow_status: fills the caller's `facts`. What is not known is left out. The lag is the age of the oldest archived
 # segment that is not replayed, so an idle source causes none.
 read_follow_status() {
-  local copy source delay position='' lsn commit is_waiting listed oldest newer problem
+  local copy source delay position='' lsn commit is_waiting is_paused listed oldest newer problem
   read_source
   facts=([source]="$source" [delay]="$delay" [archive]="$(store_option "$follow_dir/store" path | sed 's|.*/||')")
   if needs_copy; then
@@ -20,9 +21,10 @@ read_follow_status() {
   fi
   facts[copy]="$copy" facts[timeline]=$((16#0$(read_line "$follow_dir/history")))
   [[ ! -e "$follow_fault_file" ]] || facts[fault]="$(read_line "$follow_fault_file")"
-  ! postgresql_runs || IFS='|' read -r position lsn commit is_waiting <<<"$(try_local_query "$replay_facts")"
+  ! postgresql_runs || IFS='|' read -r position lsn commit is_waiting is_paused <<<"$(try_local_query "$replay_facts")"
   [[ -n "$position" ]] || return 0
   facts[replayed]="$lsn"
+  [[ "$is_paused" != t ]] || facts[paused]=yes
   [[ -z "$commit" ]] || facts[commit]="$commit"
   problem="$(read_line "$follow_work_dir/obstacle")" newer="$(read_line "$follow_work_dir/newer")"
   if listed="$(stat --format %Y "$follow_work_dir/listed" 2>/dev/null)"; then

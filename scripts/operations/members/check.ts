@@ -80,8 +80,8 @@ export async function checkNode(node: Checked, tools: CheckTools): Promise<void>
   const { lock } = tools;
   lock.update(node.id, { what: 'is started', limit: deadlines.answer + deadlines.healthy });
   try {
-    await checkHealth(node, tools);
-    await endOwnPause(tools);
+    const view = await checkHealth(node, tools);
+    if (view !== undefined) await endPause(tools, view, tools.pause);
   } catch (error) {
     lock.update(node.id, { what: 'was replaced,', failed: messageOf(error) });
     throw error;
@@ -89,13 +89,8 @@ export async function checkNode(node: Checked, tools: CheckTools): Promise<void>
   lock.release(node.id);
 }
 
-/** Enables failover again if it was paused to replace the primary. */
-async function endOwnPause({ look, pause, sql }: CheckTools): Promise<void> {
-  const view = pause.read() ? await look() : undefined;
-  if (view !== undefined) await endPause({ sql }, view, pause);
-}
-
-async function checkHealth({ id, container }: Checked, tools: CheckTools): Promise<void> {
+/** @returns the view in which it is healthy; undefined for a new server */
+async function checkHealth({ id, container }: Checked, tools: CheckTools): Promise<ClusterView | undefined> {
   const { docker, clock, report, look, known, backup = [] } = tools;
   const seeLog = seeLogs(container, docker);
   const fix = `${seeLog}; no other server was replaced after it: fix that, or set back what was changed, then deploy again`;
@@ -107,12 +102,12 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
   // needed before its first start: the Join hook sends settings only when they change
   if (membership !== 'member' && tools.reloadable !== '') await sendSettings(container, tools);
   if (membership !== 'member' && backup.length > 0) await sendBackupLines([container], backup, docker);
-  if (membership === 'newcomer') return;
+  if (membership === 'newcomer') return undefined;
   if (membership === 'lost' && state.configured === 'no') {
     await report.step(`${container} lost its volume, and gets the secrets again`, async () => resendSecrets());
   }
   let repairTried = false;
-  await report.step(`${container} is healthy`, async (progress) => {
+  return report.step(`${container} is healthy`, async (progress) => {
     const lasts = debounce(deadlines.hopeless, clock);
     const probe = async () => {
       const view = await look();
@@ -123,7 +118,7 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
       const hopeless = view.members.length > 0 ? hopelessSentence(view, votersOf(view)) : undefined;
       if (lasts(hopeless !== undefined)) throw new UserError(`${container} cannot become healthy: ${hopeless}`);
       const problem = problemOf(view, id);
-      if (problem === undefined || lacksOnlyQuorum(view, id)) return found(true);
+      if (problem === undefined || lacksOnlyQuorum(view, id)) return found(view);
       if (!repairTried && primaryOf(view) !== undefined) {
         repairTried = true;
         const failure = await repairReplicationRole(view, tools);
@@ -133,7 +128,7 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
     };
     const deadline = membership === 'lost' ? deadlines.copied : deadlines.healthy;
     tools.lock.update(id, { limit: deadline });
-    await waitUntil(`${container} to be healthy`, probe, { deadline, fix: fix, clock, progress });
+    return waitUntil(`${container} to be healthy`, probe, { deadline, fix: fix, clock, progress });
   });
 
   async function resendSecrets(): Promise<void> {

@@ -53,7 +53,7 @@ export async function restartServer(
     const [node, primary] = [findNode(view, id), primaryOf(view)];
     if (node === undefined || primary === undefined) throw new Error(`a healthy cluster lacks ${container}`);
     if (primary.id === id && lowers) {
-      await pauseFailover(live, primary, pause);
+      await pauseFailover(live, view, pause);
       await runNodeCommand(container, ['lower'], { docker, fix });
     } else if (primary.id === id && votersOf(view).length > 1) {
       await switchover(live, { report: nestedReport(progress) });

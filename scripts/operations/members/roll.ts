@@ -11,6 +11,7 @@ import type { Container } from '../../access/docker.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { votersOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
+import { lowersAfterRoll } from '../../status/pause.js';
 import { openWatch, readCluster } from '../../access/read.js';
 import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
 import { describeHolder, existing, type DepartureTools } from './departure-tools.js';
@@ -125,7 +126,7 @@ class Replacement {
     if (primary?.id !== id) return;
     if (await this.#isPrimaryFirst(view)) {
       await report.step(`${container} takes its lowered settings without a switchover`, async () => {
-        await pauseFailover(live, primary, pause);
+        await pauseFailover(live, view, pause);
         await runNodeCommand(container, ['lower'], { docker: live.docker, fix });
       });
     } else if (votersOf(view).length > 1) {
@@ -209,6 +210,6 @@ class Replacement {
       const name = String(row['name']);
       return { name, from: String(row['setting']), to: cluster.limits[name] };
     });
-    return isPrimaryFirst(limitChanges(changes));
+    return isPrimaryFirst(limitChanges(changes)) && !lowersAfterRoll(view);
   }
 }

@@ -33,7 +33,7 @@ export async function enforceSettings(cluster: Cluster, tools: RestartTools): Pr
   const { live, pause } = tools;
   // an interrupted restart leaves failover paused, or a note that would end the user's next pause
   await pause.refresh();
-  const view = pause.read() ? await readCluster(live) : undefined;
+  const view = await readCluster(live);
   if (view !== undefined) await endPause(live, view, pause);
   const servers = await Promise.all(cluster.nodes.map(async (node) => inspect(node, cluster, tools)));
   const waiting = servers.filter(({ settings }) => settings.length > 0);

@@ -53,7 +53,9 @@ async function upgrade(cluster: HookCluster, version: number, live: Live, report
 export async function beginPause(cluster: HookCluster, version: number, live: Live, report: Report): Promise<void> {
   const query = await awaitPrimary(live);
   const rows = await query<{ key: string; value: string }>(
-    "select key, value from pgraft_get_config() where key in ('cluster_name', 'failover_enabled')",
+    // a deploy's pause would lose its limit in the new group
+    `select key, value from pgraft_get_config() where key = 'cluster_name'
+         or key = 'failover_enabled' and coalesce(current_setting('pgraft.pause_limit', true), '0') = '0'`,
     { searchPath: extensionPath },
   );
   const settings = Object.fromEntries(rows.map(({ key, value }) => [key, value]));

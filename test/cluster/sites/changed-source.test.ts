@@ -99,6 +99,7 @@ it('a forced promotion follows a failover of the source that precedes its accept
   await sites.mustDeploy('east', sites.standby('east'));
   await sites.must('east', 'follow', '--allow-dangerous');
   await sites.killAfter('promotion hold', 'east', 'promote', '--force');
+  expect((await sites.command('east', 'status')).output).toMatch(/its replay is paused; .*promote.*--force/);
   await docker('kill', await sites.app.primary(sites.prefix('west')));
   await sites.must('west', 'start');
   await writeNote(sites, 'west', 'after-failover');

@@ -53,6 +53,7 @@ afterAll(async () => {
 it('has every server of the source write its pages before the pause', async () => {
   const before = await sites.sql('east', 'select pg_current_wal_lsn()');
   await sites.killAfter('stage.:.asked', 'west', 'promote');
+  expect((await sites.command('west', 'status')).output).toMatch(/a promotion has begun.*--undo/);
   const isWritten = `select redo_lsn >= '${before}' from pg_control_checkpoint()`;
   const servers = await sites.servers('east');
   expect(await Promise.all(servers.map(async (server) => sites.ask(server, isWritten)))).toEqual(['t', 't', 't']);

@@ -209,8 +209,12 @@ describe('each path has the status code that Patroni gives it', () => {
   });
 
   it('where PostgreSQL is in recovery and lets nobody in', async () => {
-    const [standby] = (await healthy(group, 20_000)).standbys;
+    const { primary, standbys } = await healthy(group, 20_000);
+    const [standby] = standbys;
     if (standby === undefined) throw new Error('there is no standby');
+    // it stays in that state only while there is no primary (R49)
+    await primary.query("SELECT pgraft_set_config('failover_enabled', 'false')");
+    docker(['stop', primary.hostname]);
     standby.exec(['pgraft-node', 'lower']);
     docker(['restart', standby.hostname]);
     const state = async () => (await ask(portOf(standby), '/patroni').catch(() => undefined))?.body ?? '';
@@ -219,8 +223,9 @@ describe('each path has the status code that Patroni gives it', () => {
     const paths = ['/primary', '/replica', '/read-only', '/health', '/readiness', '/liveness', '/cluster', '/metrics'];
     const seen = await Promise.all(paths.map((path) => statusOf(portOf(standby), path)));
     expect(seen).toEqual([503, 503, 503, 503, 503, 200, 200, 200]);
-    docker(['restart', standby.hostname]);
-    await healthy(group, 30_000);
+    docker(['start', primary.hostname]);
+    await healthy(group, 60_000);
+    await primary.query("SELECT pgraft_set_config('failover_enabled', 'true')");
   });
 
   it('where nobody else can log in', async () => {

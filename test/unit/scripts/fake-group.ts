@@ -24,6 +24,8 @@ export class FakeGroup {
   readonly servers: FakeServer[];
   leader = 1;
   failoverEnabled = true;
+  /** Null: servers of 0.2.0 or older. */
+  pauseLimit: number | null = 0;
   /** The result of pgraft_add_node: a learner if its caller did not wait until the end. */
   addedAs: 'voter' | 'spare' = 'voter';
   limits: Record<string, number> = { max_connections: 100, max_worker_processes: 9 };
@@ -104,6 +106,7 @@ export class FakeGroup {
     if (text.includes('pgraft_transfer_leadership')) return this.#transfer(Number(values[0] ?? 0));
     if (text.includes('pgraft_remove_node')) return this.#remove(Number(values[0]));
     if (text.includes('pgraft_add_node')) return this.#add(Number(values[0]));
+    if (text.includes("pgraft_set_config('pause_limit'")) return this.#setPause(Number(values[0]));
     if (text.includes('pgraft_set_config')) return this.#setFailover(String(values[0]));
     if (text.includes('from pg_settings')) {
       return Object.entries(this.limits).map(([name, value]) => ({ name, setting: String(value) }));
@@ -144,6 +147,14 @@ export class FakeGroup {
     this.#break('add');
     this.done.push(`add ${id}`);
     this.server(id).member = this.addedAs;
+    return [];
+  }
+
+  #setPause(seconds: number): SqlRow[] {
+    if (!this.failoverEnabled && this.pauseLimit === 0) return [];
+    this.done.push(`pause ${seconds}`);
+    this.pauseLimit = seconds;
+    this.failoverEnabled = seconds === 0;
     return [];
   }
 
@@ -194,6 +205,7 @@ export class FakeGroup {
       synchronous_in_force: leads,
       quorum_met: this.#quorum(),
       failover_enabled: this.failoverEnabled,
+      pause_limit: this.pauseLimit,
     };
   }
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "core/cluster_spec.h"
+#include "core/timed_pause.h"
 
 /* Ends a truncated text at a character boundary, because SQL accepts only valid UTF-8. */
 static void
@@ -97,6 +98,15 @@ config_valid(const char *key, const char *value, PgraftOutcome *outcome)
 			return true;
 		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_INVALID, PGRAFT_PREFERENCE_HINT,
 													  PGRAFT_PREFERENCE_KEY " cannot be \"%s\"", value));
+	}
+	if (strcmp(key, PGRAFT_PAUSE_KEY) == 0)
+	{
+		int seconds;
+
+		if (pgraft_pause_parse(value, &seconds))
+			return true;
+		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_INVALID, PGRAFT_PAUSE_HINT,
+													  PGRAFT_PAUSE_KEY " cannot be \"%s\"", value));
 	}
 	if (strcmp(key, "cluster_name") != 0)
 		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_INVALID,

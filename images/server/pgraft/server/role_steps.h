@@ -135,6 +135,7 @@ extern void pgraft_note_data_works(void);
 /* shutdown_steps.c */
 extern void pgraft_step_rejoin(PgraftTick *tick, int32_t node_id, uint64_t term);
 extern void pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end);
+extern void pgraft_step_give_up_lowering(PgraftTick *tick);
 extern void pgraft_step_fence(PgraftTick *tick);
 extern void pgraft_step_discard(PgraftTick *tick);
 

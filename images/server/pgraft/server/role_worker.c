@@ -113,7 +113,10 @@ act(PgraftTick *tick, PgraftDecision decision)
 			pgraft_step_expect(tick, decision.node_id, decision.term);
 			break;
 		case PGRAFT_FOLLOW:
-			pgraft_step_follow(tick, decision.node_id, decision.term);
+			if (EnableHotStandby)
+				pgraft_step_follow(tick, decision.node_id, decision.term);
+			else
+				pgraft_step_give_up_lowering(tick);
 			break;
 		case PGRAFT_REJOIN:
 			pgraft_step_rejoin(tick, decision.node_id, decision.term);

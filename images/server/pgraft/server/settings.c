@@ -19,6 +19,7 @@
 
 #include "net/consensus/consensus.h"
 #include "server/network_setting.h"
+#include "server/pause_setting.h"
 #include "server/preference_settings.h"
 #include "server/settings.h"
 #include "server/sync_setting.h"
@@ -323,6 +324,7 @@ pgraft_define_settings(void)
 				  "/var/lib/postgresql/cluster/replication.pgpass", check_path);
 	define_internal();
 	pgraft_define_network_setting();
+	pgraft_define_pause_setting();
 	pgraft_define_preference_settings();
 	MarkGUCPrefixReserved("pgraft");
 	check_identity();

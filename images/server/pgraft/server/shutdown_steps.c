@@ -84,6 +84,13 @@ pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end)
 	stop_standby(tick, "it has no WAL of the newest promotion that it followed");
 }
 
+/* R49: only the start after `pgraft-node lower` has hot_standby off.  As a standby it would never admit a session. */
+void
+pgraft_step_give_up_lowering(PgraftTick *tick)
+{
+	stop_standby(tick, "it was started to take lowered limits, and another server is the primary");
+}
+
 /*
  * Asks to rejoin.  True once we know the position that the new data must reach, and the primary has granted the
  * request.  An incomplete standby needs no grant (R23).

@@ -14,6 +14,7 @@
 #include "utils/wait_event.h"
 
 #include "core/cluster_spec.h"
+#include "core/timed_pause.h"
 #include "server/mailbox.h"
 #include "server/preference_settings.h"
 #include "server/shared.h"
@@ -154,6 +155,16 @@ set_preferred_primary(PgraftRequest *request, const char *value)
 	pgraft_preference_format(nodes, request->value);
 }
 
+static void
+set_pause_limit(PgraftRequest *request, const char *value)
+{
+	int seconds;
+
+	if (!pgraft_pause_parse(value, &seconds))
+		refuse_value(PGRAFT_PAUSE_KEY, value, PGRAFT_PAUSE_HINT);
+	snprintf(request->value, sizeof request->value, "%d", seconds);
+}
+
 Datum
 pgraft_set_config(PG_FUNCTION_ARGS)
 {
@@ -170,6 +181,8 @@ pgraft_set_config(PG_FUNCTION_ARGS)
 		set_failover_enabled(&request, value);
 	else if (strcmp(key, PGRAFT_PREFERENCE_KEY) == 0)
 		set_preferred_primary(&request, value);
+	else if (strcmp(key, PGRAFT_PAUSE_KEY) == 0)
+		set_pause_limit(&request, value);
 	else
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
 				errmsg("unrecognized cluster setting \"%s\"", pgraft_excerpt(key)),

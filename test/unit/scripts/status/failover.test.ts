@@ -103,7 +103,7 @@ describe('failover is not safe', () => {
     [
       'while it is paused',
       withRaft(healthyView(3), 1, { failoverEnabled: false }),
-      'failover is paused (failover_enabled is false): only the last primary is promoted; set it to true again',
+      `failover is paused (failover_enabled is false): only the last primary is promoted; npm run psql -- -- -c "select pgraft_set_config('failover_enabled', 'true')" ends that`,
     ],
     [
       'while the synchronous setting is not in force',
@@ -149,7 +149,7 @@ describe('failover is not safe', () => {
     const view = withRaft(stopped(healthyView(3), 3), 1, { failoverEnabled: false });
     expect(failoverSafety(view).reasons).toEqual([
       `without pgraft-primary 1 of 3 voters would be ready, and 2 must be; ${recoverFromDisaster}`,
-      'failover is paused (failover_enabled is false): only the last primary is promoted; set it to true again',
+      `failover is paused (failover_enabled is false): only the last primary is promoted; npm run psql -- -- -c "select pgraft_set_config('failover_enabled', 'true')" ends that`,
     ]);
   });
 });

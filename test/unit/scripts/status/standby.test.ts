@@ -46,3 +46,8 @@ it('a server that has stopped for a fault serves no reads', () => {
     line: 'serves no reads',
   });
 });
+
+it('names a paused replay, and both ways on', () => {
+  const { problems } = statusWith({ entryPoint: following({ replayed: '0/3000000', lag: 0, paused: 'yes' }) });
+  expect(problems).toEqual([expect.stringMatching(/its replay is paused; .*promote -- --force.*npm start/)]);
+});

@@ -11,6 +11,7 @@
 #include "net/membership/leader_requests.h"
 #include "net/membership/members.h"
 #include "net/membership/membership.h"
+#include "net/membership/pause.h"
 #include "net/membership/requests.h"
 #include "net/membership/transfer.h"
 #include "net/peers/absence.h"
@@ -41,6 +42,7 @@ tick_raft(void)
 	pgraft_detection_set_timeout();
 	pgraft_raft_broadcast_commit();
 	pgraft_leadership_tick();
+	pgraft_pause_tick();
 	pgraft_membership_watch();
 	if (pgraft_leadership_is_certain())
 	{

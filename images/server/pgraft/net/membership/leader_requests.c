@@ -3,7 +3,7 @@
  *	  See leader_requests.h.
  *
  * Settings and events are proposed as they arrive. Membership changes and transfers run one at a time (safety.md R14).
- * They wait until this leader is the primary and has no uncommitted repair.
+ * They wait until this leader is the primary and has no uncommitted repair. A timed pause waits until the log is applied.
  */
 #include "net/membership/leader_requests.h"
 
@@ -11,9 +11,11 @@
 #include <string.h>
 
 #include "core/request_checks.h"
+#include "core/timed_pause.h"
 #include "net/clock.h"
 #include "net/config.h"
 #include "net/membership/membership.h"
+#include "net/membership/pause.h"
 #include "net/membership/transitions.h"
 #include "net/membership/transfer.h"
 #include "net/peers/peers.h"
@@ -65,6 +67,12 @@ static bool
 is_exclusive(PgraftRequestKind kind)
 {
 	return kind == PGRAFT_REQUEST_ADD_NODE || kind == PGRAFT_REQUEST_REMOVE_NODE || kind == PGRAFT_REQUEST_TRANSFER;
+}
+
+static bool
+is_timed_pause(const PgraftRequest *request)
+{
+	return request->kind == PGRAFT_REQUEST_SET_CONFIG && strcmp(request->key, PGRAFT_PAUSE_KEY) == 0;
 }
 
 /* Replication status lags slightly, so a request that needs a streaming standby waits briefly before it fails. */
@@ -255,7 +263,7 @@ pgraft_leader_requests_begin(int32_t from, uint64_t ticket, const PgraftRequest 
 	job->since_ms = pgraft_now_ms();
 	job->stream = pgraft_peers_streams(from).from;
 	jobs_term = pgraft_raft_term();
-	if (!is_exclusive(request->kind))
+	if (!is_exclusive(request->kind) && !is_timed_pause(request))
 		propose_for(job);
 }
 
@@ -346,11 +354,24 @@ give_up_waiting(Job *job)
 }
 
 static void
+propose_pause(Job *job)
+{
+	int seconds = 0;
+
+	(void) pgraft_pause_parse(job->request.value, &seconds); /* is_refused() has checked it */
+	set_state(job, JOB_PROPOSED);
+	job->proposal = ++last_proposal;
+	pgraft_pause_set(seconds, job_committed, job->proposal);
+}
+
+static void
 wait_to_begin(Job *job)
 {
 	if (is_exclusive(job->request.kind) && is_duplicate(job))
 		set_state(job, JOB_RUNNING);
-	else if (pgraft_membership_settled())
+	else if (is_timed_pause(&job->request) && pgraft_pause_may_change())
+		propose_pause(job);
+	else if (is_exclusive(job->request.kind) && pgraft_membership_settled())
 		run_job(job);
 	else if (pgraft_now_ms() - job->since_ms >= BEGIN_DEADLINE_MS)
 		give_up_waiting(job);

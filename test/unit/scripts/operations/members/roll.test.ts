@@ -285,10 +285,19 @@ describe('prepareReplacement', () => {
       lock.release(id);
     };
     await Promise.all([one(2), one(3), one(1)]);
-    expect(group.done.slice(0, 3)).toEqual(['failover false', 'primary lower', 'replaced 1']);
+    expect(group.done.slice(0, 3)).toEqual(['pause 45', 'primary lower', 'replaced 1']);
     // the next hook enables failover if Check has not
-    expect(group.done.slice(3)).toEqual(['failover true', 'replaced 2', 'replaced 3']);
+    expect(group.done.slice(3)).toEqual(['pause 0', 'replaced 2', 'replaced 3']);
     expect(pause.read()).toBeUndefined();
+  });
+
+  it('with a lowered setting is a standby first, where the servers could not end a pause (R49)', async () => {
+    const group = new FakeGroup(3);
+    group.pauseLimit = null;
+    const lock = fakeLock();
+    const cluster = declared(3, { limits: { max_connections: '50' } }, 'new');
+    await rolling(group, 2, { lock, cluster }).work();
+    expect(lock.current).toMatchObject({ node: 2, what: 'is replaced' });
   });
 
   it('leaves a pause alone that somebody else has made', async () => {
