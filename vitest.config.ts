@@ -91,7 +91,7 @@ export default defineConfig({
     reporters: ['default', new SlowestFiles(), new Tally()],
     sequence: { sequencer: LongestFirst },
     projects: [
-      { test: { ...level('unit'), ...functions } },
+      { test: { ...level('unit'), ...functions, globalSetup: 'test/unit/node/jq.ts' } },
       { test: { name: 'unit-isolated', include: mocking, ...functions, isolate: true } },
       { test: { ...level('stack'), ...functions } },
       {

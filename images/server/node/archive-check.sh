@@ -24,7 +24,7 @@ readonly unverified_archive='the archive could not be verified'
 
 # verify_archive: reads the whole archive. Fails only if it has no result.
 verify_archive() (
-  local archive backups oldest_segment next_segment work started faults
+  local archive backups oldest_segment next_segment wal_path work started faults
   started="$(date +%s.%N)"
   refresh_archive || exit
   is_archiving || fail "this primary has not begun to archive; try again in a minute"
@@ -44,7 +44,7 @@ verify_archive() (
 # find_holes: only lists the WAL, and only that of the two newest backups, so it can run often. Call it after
 # refresh_archive.
 find_holes() (
-  local archive backups oldest_segment next_segment work faults
+  local archive backups oldest_segment next_segment wal_path work faults
   begin_check 2
   [[ -n "$backups" ]] || exit 0
   faults="$(wal_faults)" || exit
@@ -60,34 +60,34 @@ is_archiving() {
 # begin_check <the backups, as tail counts lines>: the order matters. A complete segment that no longer waits is in the
 # listing that follows.
 begin_check() {
+  local listed id
   archive="$(archive_name)"
   work="$(mktemp -d)"
   # shellcheck disable=SC2064 # the variable is gone by then
   trap "rm -rf '$work'" EXIT
   cp "$backups_file" "$work/info" || fail "the backup settings have just changed; try again"
   : >"$work/damaged"
-  backups="$(grep -o '"label":"[^"]*' "$work/info" | cut -d '"' -f 4 | tail -n "$1")" || return 0
-  oldest_segment="$(grep -oE '"start":"[0-9A-F]{24}' "$work/info" | cut -d '"' -f 4 | tail -n "$1" | sed -n 1p)"
+  listed="$(list_backups <"$work/info" | tac | tail -n "$1")" || fail "$unreadable_store: their list is no JSON"
+  backups="$(cut -d ' ' -f 1 <<<"$listed")"
+  [[ -n "$backups" ]] || return 0
+  read -r _ oldest_segment _ <<<"$listed"
+  id="$(archive_id <"$work/info")" || fail "$unreadable_store: their list is no JSON"
+  wal_path="${id:+archive/pgraft/$id}"
   next_segment="$(local_query 'SELECT pg_walfile_name(pg_current_wal_lsn())')" || fail "this server is no longer the primary"
   (cd "$data_dir/pg_wal/archive_status" && printf '%s\n' *.ready) | sed 's/\.ready$//' >"$work/stored"
   list_stored_wal "$oldest_segment" >>"$work/stored" 2>"$work/error" || fail "$unreadable_store: $(store_problem "$(cat "$work/error")")"
 }
 
-# wal_path: of the WAL in the store.
-wal_path() {
-  [[ "$(cat "$work/info")" =~ '"id":"'([0-9-]+)'"' ]] && printf 'archive/pgraft/%s' "${BASH_REMATCH[1]}"
-}
-
 # list_stored_wal <first segment>: prints the history files, and the segments from its directory on.
 list_stored_wal() {
-  local path entries entry
-  path="$(wal_path)" || return 0
-  entries="$(nice -n 19 pgbackrest repo-ls "$path" </dev/null)" || return
+  local entries entry
+  [[ -n "$wal_path" ]] || return 0
+  entries="$(nice -n 19 pgbackrest repo-ls "$wal_path" </dev/null)" || return
   for entry in $entries; do
     if [[ "$entry" == *.history ]]; then
       printf '%s\n' "$entry"
     elif [[ "$entry" =~ ^[0-9A-F]{16}$ && ! "$entry" < "${1:0:16}" ]]; then
-      stored_segments "$path/$entry" || return
+      stored_segments "$wal_path/$entry" || return
     fi
   done
 }
@@ -132,7 +132,7 @@ damaged_histories() {
   while read -r file; do
     [[ "$file" =~ ^[0-9A-F]{8}\.history$ && "${file:0:8}" > "${oldest_segment:0:8}" ]] || continue
     status=0
-    stored="$(store_command --ignore-missing repo-get "$(wal_path)/$file" 2>/dev/null | tr '\0' '?')" || status=$?
+    stored="$(store_command --ignore-missing repo-get "$wal_path/$file" 2>/dev/null | tr '\0' '?')" || status=$?
     ((status != 1)) || continue
     if ((status != 0)) || [[ "$stored" != "$(awk -v timeline=$((16#${file:0:8})) 'NF && $1 >= timeline { exit } 1' "$own")" ]]; then
       printf '%s\n' "$file"

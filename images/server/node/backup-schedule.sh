@@ -44,9 +44,9 @@ tend_archive() {
   fi
   next_poll=$((now + primary_poll))
   # A manual backup in progress counts as the scheduled one.
-  ! grep -q '"backup":{"held":true' "$backups_file" || return 0
+  ! is_backup_running <"$backups_file" || return 0
   # If there was no primary when the settings arrived, the archive is not open yet and takes no WAL.
-  if grep -q '"backup":\[\]' "$backups_file"; then
+  if has_no_backup <"$backups_file"; then
     (open_archive) || true
   fi
   (store_passwords) || true

@@ -76,9 +76,9 @@ count_queued() {
 # has_stored <first segment> <last segment>: of one timeline. WAL that was dropped has left the queue too. Status 2 if
 # the store does not tell.
 has_stored() {
-  local path bytes number directory count
-  [[ "$(archive_info 2>/dev/null)" =~ '"id":"'([0-9-]+)'"' ]] || return 2
-  path="archive/pgraft/${BASH_REMATCH[1]}"
+  local id path bytes number directory count
+  id="$({ archive_info | archive_id; } 2>/dev/null)" && [[ -n "$id" ]] || return 2
+  path="archive/pgraft/$id"
   bytes="$(segment_size_of "$data_dir")" || return 2
   count="$(
     for ((number = 16#${1:8:8}; number <= 16#${2:8:8}; number++)); do

@@ -121,7 +121,7 @@ open_archive() {
   fi
   for ((tries = 0; tries < 40; tries++)); do
     output="$(store_command --output=json info 2>/dev/null || true)"
-    if [[ "$output" =~ '"status":{"code":'[02]',"lock"' ]]; then
+    if is_archive_open <<<"$output" 2>/dev/null; then
       return
     fi
     if output="$(store_command stanza-create 2>&1)"; then
@@ -167,9 +167,11 @@ readonly unreadable_store='the backups cannot be read'
 # archive_info [options]: prints pgBackRest's `info` as JSON. That command exits with 0 even if it cannot read the archive.
 # shellcheck disable=SC2120 # restore.sh passes options
 archive_info() {
-  local info unreadable='"code":99,"message":"([^"]*)'
+  local info error
   info="$(store_command "$@" --output=json info)" || fail "$unreadable_store: $(store_problem "$info")"
-  [[ ! "$info" =~ $unreadable ]] || fail "$unreadable_store: $(store_problem "${BASH_REMATCH[1]//\\n/ }")"
+  # With a wrong key, pgBackRest may quote control characters without escaping them.
+  error="$(archive_error <<<"$info" 2>/dev/null)" || error="pgBackRest's answer is no JSON: ${info:0:2000}"
+  [[ -z "$error" ]] || fail "$unreadable_store: $(store_problem "${error//[$'\r\n']/ }")"
   printf '%s\n' "$info"
 }
 

@@ -15,6 +15,7 @@ command_clone() {
 # clone_data <host> <port>: a step of the main loop.
 clone_data() {
   local host="$1" port="$2" new_id kept copied
+  expect_no_copy_pause "$host" "$port"
   begin_new_data
   expect_room "$host" "$port"
   copy_data "$host" "$port"
@@ -48,9 +49,14 @@ copy_data() {
   if ((status != 0)); then
     problem="$(copy_problem)"
     [[ -n "${3:-}" ]] || drop_clone_slot "$1" "$2"
+    if [[ "$problem" == 'checksum error occurred' ]]; then # pg_basebackup has no status for it, and keeps such a copy
+      pause_copies_from "$1" "$2"
+      remove_unused_data "$new_data_dir"
+      expect_no_copy_pause "$1" "$2"
+    fi
     fail "copying the data of $1:$2 failed (${problem:-pg_basebackup ended with status $status}); it is tried again"
   fi
-  rm -f "$copy_output_file" "$copy_size_file" "$new_data_dir/pgraft.incarnation"
+  rm -f "$copy_output_file" "$copy_size_file" "$damaged_source_file" "$new_data_dir/pgraft.incarnation"
   if [[ "${rejoin[how]:-}" != rewind ]]; then # a failover is no sign that clones do not help (R30)
     printf '%s\n' $((clones + 1)) >"$clones_file"
   fi
@@ -124,7 +130,7 @@ keep_reserve() {
   kill -KILL "$1" "${streamers[@]}" 2>/dev/null || true # its WAL streamer would outlive it
   wait_gone "$1" 10000 || true
   copied="$(size_of "$new_data_dir")"
-  remove_directory "$new_data_dir"
+  remove_unused_data "$new_data_dir"
   printf '%s\n' $((${copied:-0} * 5 / 4)) >"$copy_size_file"
   printf 'error: stopped with %s MB free, before it fills the disk\n' $((free_bytes / megabyte)) >"$copy_output_file"
   return 1

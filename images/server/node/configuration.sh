@@ -37,8 +37,7 @@ write_configuration() {
 
 # atomic_write <path> <content>: atomic, but not durable.
 atomic_write() {
-  printf '%s\n' "$2" >"$1.new"
-  mv -fT "$1.new" "$1"
+  printf '%s\n' "$2" >"$1.new" && mv -fT "$1.new" "$1"
 }
 
 # setting <name> <value>: prints a line of postgresql.conf, with quotes and backslashes escaped. The value must have no

@@ -32,10 +32,11 @@ give_up_following() {
 
 # fit_follower: a step before each start. pg_control tells how far the files have been changed.
 fit_follower() {
-  local bytes
+  local bytes state
   use_source
   load_history
-  [[ -e "$data_dir/backup_label" || "$(control_value 'Database cluster state')" == @('in archive recovery'|'shut down in recovery') ]] ||
+  state="$(control_value 'Database cluster state')"
+  [[ -e "$data_dir/backup_label" || "$state" == @('in archive recovery'|'shut down in recovery') ]] ||
     give_up_following 'it was promoted by hand'
   [[ -e "$data_dir/backup_label" ]] || is_data_in_history ||
     give_up_following "it has replayed WAL that a failover of its source has abandoned"
@@ -44,12 +45,18 @@ fit_follower() {
 
 is_data_in_history() {
   local timeline position
-  printf -v timeline '%08X' "$(control_value "Latest checkpoint's TimeLineID")"
-  position="$(lsn_number "$(control_value 'Latest checkpoint location')")"
+  read_control_point "Latest checkpoint's TimeLineID" 'Latest checkpoint location'
   is_in_history "$timeline" "$position" || return 1
-  printf -v timeline '%08X' "$(control_value "Min recovery ending loc's timeline")"
-  position="$(lsn_number "$(control_value 'Minimum recovery ending location')")"
+  read_control_point "Min recovery ending loc's timeline" 'Minimum recovery ending location'
   ((position == 0)) || is_in_history "$timeline" $((position - 1))
+}
+
+# read_control_point <label of a timeline> <label of an LSN>: sets the caller's `timeline` and `position`, or ends the process.
+read_control_point() {
+  timeline="$(control_value "$1")" || exit
+  position="$(control_value "$2")" || exit
+  printf -v timeline '%08X' "$timeline"
+  position="$(lsn_number "$position")" || exit
 }
 
 # begin_spool: while PostgreSQL is stopped. It would read abandoned WAL from pg_wal for as long as the archive has no

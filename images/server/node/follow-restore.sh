@@ -13,26 +13,21 @@ copy_source() {
 }
 
 # restore_source: a step of the main loop. The former data stays until the copy is whole, if there is room for both.
+# That also holds for data of the former version: the copy is made beside it, and then moves to its own directory.
 restore_source() {
-  local copy source delay info label last output
+  local copy source delay info label last output reason
   read_source
   use_source
   lock_data
   leave_own_cluster
   rm -f "$seed_file"
-  if ((major != PG_MAJOR)); then # the deploy has checked that the archive is of the declared version
-    remove_directory "$version_dir"
-    return
-  fi
   expect_store "$restore_dir/store"
   info="$(archive_info --config-include-path="$restore_dir/store")"
   choose_backup
-  remove_directory "$new_data_dir"
-  remove_directory "$spool_dir"
+  remove_leftovers
   measure_room
   if has_data && ((free_bytes < $(with_wal "$(size_of "$data_dir")") + reserve_bytes)); then
-    note "there is no space for a copy beside the old data: removing that first"
-    discard_directory "$data_dir"
+    remove_data "there is no space for a copy beside the old data, and the store has backup $label"
   fi
   fetch_backup latest --set="$label" >"$restore_dir/copied" ||
     fail "backup $label was not restored: $(store_problem "$(cat "$restore_dir/output")")"
@@ -40,11 +35,13 @@ restore_source() {
   sync --file-system "$new_data_dir"
   durable_remove "$follow_dir/copy" "$follow_fault_file"
   store_history
-  set_aside "$data_dir"
-  durable_rename "$new_data_dir" "$data_dir"
+  reason="backup $label of cluster $source is restored, and takes its place"
+  ((major != PG_MAJOR)) || retire_data "$reason"
+  install_data "$new_data_dir" "$PG_MAJOR"
+  remove_retired_data_later
+  ((PG_MAJOR == former_major)) || retire_former_version "$reason"
   durable_write "$follow_dir/copy" "$copy $last"$'\n'
   rm -f "$restore_dir"/{copied,listed,obstacle,newer}
-  await_discarded
 }
 
 # leave_own_cluster: from here on, what this volume had never votes, leads or archives again.
@@ -54,20 +51,27 @@ leave_own_cluster() {
   sync "$raft_dir"
   forget_archive
   durable_remove "$system_identifier_file" "$request_file" "$last_resort_file" "$reinit_file" "$lower_file" "$demoted_file"
-  remove_directory "$copy_dir"
-  remove_directory "$old_data_dir"
+}
+
+# remove_leftovers: only once other data is known to exist. After an interrupted exchange, they are all that the volume has.
+remove_leftovers() {
+  remove_copy 'this server has left the cluster that it was copied from'
+  remove_retired_data
+  remove_unused_data "$new_data_dir"
+  remove_directory "$spool_dir"
 }
 
 # choose_backup: sets restore_source's `label` and `last`, and plans the replay. A delayed copy begins with the newest backup
 # that is as old as its delay, or else with the oldest.
 choose_backup() {
-  local backup backups name segment end_lsn end_time
-  [[ "$info" =~ '"id":"'([0-9-]+)'","max":' ]] || fail "the archive of cluster $source has no backup; make one there"
-  [[ "${BASH_REMATCH[1]%-*}" == "$major" ]] ||
-    fail "the archive is of PostgreSQL ${BASH_REMATCH[1]%-*}, which $major cannot read; set postgresVersion to that"
-  archive_path="archive/pgraft/${BASH_REMATCH[1]}"
-  mapfile -t backups < <(list_backups "$info")
-  ((${#backups[@]} > 0)) || fail "the archive of cluster $source has no backup; make one there"
+  local id listed backup backups name segment end_lsn end_time
+  id="$(archive_id <<<"$info")"
+  listed="$(list_backups <<<"$info")"
+  [[ -z "$id" || "${id%-*}" == "$PG_MAJOR" ]] ||
+    fail "the archive is of PostgreSQL ${id%-*}, which $PG_MAJOR cannot read; set postgresVersion to that"
+  [[ -n "$id" && -n "$listed" ]] || fail "the archive of cluster $source has no backup; make one there"
+  archive_path="archive/pgraft/$id"
+  mapfile -t backups <<<"$listed"
   read -r _ _ segment _ <<<"${backups[0]}"
   # An archive that was begun in a running cluster has no history file until the next promotion.
   follow_timelines 00000000 "$segment"

@@ -78,7 +78,10 @@ list_source() {
     find_end_in_history "${entry:0:8}"
     ((end > position && 16#${entry:8:8} >= position >> 32)) || continue
     list_directory "$archive_path/$entry" --output=json || return
-    entries+="$(grep -oE '"[0-9A-F]{24}-[0-9a-f]{40}(\.[a-z0-9]+)?":\{[^}]*"time":[0-9]+' <<<"$output")"$'\n'
+    if ! entries+="$(segment_times <<<"$output")"$'\n'; then
+      obstacle="the listing of $archive_path/$entry is no JSON"
+      return 1
+    fi
   done
   print_listed <<<"$entries" | sort -k 1,1n -k 3,3r >"$restore_dir/listed.new"
   touch --date "@$began" "$restore_dir/listed.new"
@@ -104,12 +107,12 @@ list_directory() {
 
 # print_listed: uses the `position` of list_source.
 print_listed() {
-  local entry start end timeline=''
-  while read -r entry; do
+  local entry time start end timeline=''
+  while read -r entry time; do
     [[ -n "$entry" ]] || continue
-    [[ "${entry:1:8}" == "$timeline" ]] || find_end_in_history "${entry:1:8}"
-    timeline="${entry:1:8}" start=$(((16#${entry:9:8} << 32) + 16#${entry:17:8} * bytes))
-    ((start < position || start >= end)) || printf '%s %s %s\n' "$start" "${entry##*:}" "${entry:1:24}"
+    [[ "${entry:0:8}" == "$timeline" ]] || find_end_in_history "${entry:0:8}"
+    timeline="${entry:0:8}" start=$(((16#${entry:8:8} << 32) + 16#${entry:16:8} * bytes))
+    ((start < position || start >= end)) || printf '%s %s %s\n' "$start" "$time" "$entry"
   done
 }
 

@@ -46,14 +46,24 @@ is_own_data() {
 }
 
 # refusal: prints why the data must be neither started nor overwritten: it is foreign or damaged. Prints nothing
-# otherwise.
+# otherwise. Callers take silence for consent, so a check that fails is a refusal too.
 refusal() {
-  local version foreign
+  (find_refusal) ||
+    printf 'the data in %s cannot be checked, see the log; it was not touched: repair its disk or its permissions, then restart the container' "$data_dir"
+}
+
+# find_refusal: runs without `set -e`. find_loss would take what cannot be read for lost.
+find_refusal() {
+  local version foreign file
   other_version "$volume_dir"
+  [[ ! -d "$data_dir" || (-r "$data_dir" && -x "$data_dir") ]] || fail "$data_dir cannot be listed"
+  for file in "$data_incarnation_file" "$incarnation_file" "$next_incarnation_file"; do
+    read_line "$file" >/dev/null || fail "$file cannot be read"
+  done
   if ! has_data || ! read_rejoin || [[ "${rejoin[state]}" == working ]]; then
     return 0
   fi
-  foreign="$(foreign_data)"
+  foreign="$(foreign_data)" || return
   version="$(read_line "$data_dir/PG_VERSION")"
   if [[ -n "$foreign" ]]; then
     printf 'the data in %s is of another cluster (system identifier %s, not %s); it was not touched: put the own data back, or move it away' \
@@ -85,7 +95,7 @@ foreign_version() {
 # refusal_of_damaged: the refusal for this server's own data.
 refusal_of_damaged() {
   local damage
-  damage="$(data_damage)"
+  damage="$(data_damage)" || return
   if [[ "$damage" == "$wrong_version"* && -s "$data_dir/PG_VERSION" ]]; then
     printf '%s; if it is PG_VERSION that is damaged, %s' "$(foreign_version)" "$(reinit_remedy)"
   elif [[ -n "$damage" ]]; then
@@ -96,12 +106,17 @@ refusal_of_damaged() {
 # foreign_data: prints the data's system identifier if it differs from the one recorded at the first start.
 foreign_data() {
   local kept present
-  kept="$(read_line "$system_identifier_file")"
+  kept="$(read_line "$system_identifier_file")" || return
   [[ -n "$kept" ]] || return 0
-  present="$(system_identifier "$data_dir")"
+  present="$(system_identifier "$data_dir")" || return
   if [[ -n "$present" && "$present" != "$kept" ]]; then
     printf '%s' "$present"
   fi
+}
+
+may_be_foreign() {
+  local foreign
+  ! foreign="$(foreign_data)" || [[ -n "$foreign" ]]
 }
 
 new_incarnation() {
@@ -112,14 +127,17 @@ new_incarnation() {
 adopt_new_data() {
   durable_write "$new_data_dir/pgraft.incarnation" "$1"$'\n'
   sync "$new_data_dir"
-  durable_rename "$new_data_dir" "$data_dir"
+  install_data "$new_data_dir" "$major"
   finish_adoption
 }
 
 # finish_adoption: also completes an adoption that crashed between the renames.
 finish_adoption() {
+  local next own
   if [[ -s "$next_incarnation_file" ]]; then
-    if [[ "$(read_line "$next_incarnation_file")" == "$(read_line "$data_incarnation_file")" ]]; then
+    next="$(read_line "$next_incarnation_file")"
+    own="$(read_line "$data_incarnation_file")"
+    if [[ "$next" == "$own" ]]; then
       durable_rename "$next_incarnation_file" "$incarnation_file"
     else
       durable_remove "$next_incarnation_file" # left by an unfinished attempt
@@ -135,7 +153,7 @@ begin_new_data() {
   make_private_directory "$version_dir" "$raft_dir"
   new_id="$(new_incarnation)"
   durable_write "$next_incarnation_file" "$new_id"$'\n'
-  rm -rf "$new_data_dir"
+  remove_unused_data "$new_data_dir"
 }
 
 readonly wrong_version="PG_VERSION does not say $major"
@@ -148,6 +166,7 @@ data_damage() {
     return
   }
   control="$(LC_ALL=C pg_controldata "$data_dir" 2>&1)" || {
+    [[ -n "$control" ]] || return 1
     printf '%s' "$(one_line "${control#pg_controldata: error: }")"
     return
   }

@@ -114,7 +114,7 @@ forget_all() {
 
 # is_refused_as_foreign: false for this server's own damaged data, which must keep an incarnation for reinit to work.
 is_refused_as_foreign() {
-  [[ -n "$(refusal)" ]] && { ! is_own_data || [[ -n "$(foreign_data)" ]]; }
+  [[ -n "$(refusal)" ]] && { ! is_own_data || may_be_foreign; }
 }
 
 # command_position: reads the data's position from disk (safety.md R1, R2). Without a majority, nothing streams and the

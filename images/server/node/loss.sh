@@ -48,7 +48,7 @@ find_loss_beside_data() {
   elif [[ -n "$damage" ]]; then
     lose clone "the data's promotion history is damaged ($damage, in $data_dir/pgraft.chain)"
   else
-    reason="$(lost_raft_state)"
+    reason="$(lost_raft_state)" || exit
     [[ -z "$reason" ]] || lose renew "$reason"
   fi
 }
@@ -56,9 +56,11 @@ find_loss_beside_data() {
 # lost_raft_state: prints why intact data has no matching Raft state. Prints nothing if it has, or if none was created
 # yet.
 lost_raft_state() {
+  local state
+  state="$(incarnation_state)" || return
   if [[ ! -s "$incarnation_file" && ! -s "$next_incarnation_file" ]]; then
     printf 'its Raft state is lost (no %s)' "$incarnation_file"
-  elif [[ "$(incarnation_state)" != match ]]; then
+  elif [[ "$state" != match ]]; then
     printf 'the data (incarnation %s) and the Raft state (incarnation %s) do not belong together' \
       "$(read_line "$data_incarnation_file")" "$(read_line "$incarnation_file")"
   else
@@ -82,13 +84,14 @@ lost_log() {
 # renew_state <why>: gives data whose Raft state is lost a new incarnation. PostgreSQL then starts and waits to be
 # added. Incomplete data stays marked as such: it is never promoted, and the last resort prefers complete data (R3).
 renew_state() {
-  local why="$1"
+  local why="$1" id
   note "takes a new incarnation and waits to be added: $why"
   make_private_directory "$raft_dir"
-  durable_write "$next_incarnation_file" "$(new_incarnation)"$'\n'
+  id="$(new_incarnation)"
+  durable_write "$next_incarnation_file" "$id"$'\n'
   forget_raft_state "$why"
   drop_rejoin_request
-  durable_write "$data_incarnation_file" "$(read_line "$next_incarnation_file")"$'\n'
+  durable_write "$data_incarnation_file" "$id"$'\n'
   finish_adoption
 }
 

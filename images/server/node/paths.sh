@@ -86,6 +86,7 @@ search_file="$socket_dir/pgraft-node.search" # why the last search found no prim
 gauges_file="$node_root/dev/shm/pgraft-node.gauges" # in memory, because it has to tell of a full disk (gauges.sh)
 rewind_output_file="$node_root/dev/shm/pgraft-node.rewind" # in memory too: a lost line could hide that it has written
 clone_room_file="$node_root/dev/shm/pgraft-node.room" # what a clone would need (clone-room.sh)
+damaged_source_file="$node_root/dev/shm/pgraft-node.damaged" # in memory, so that a restart ends the pause (damaged-source.sh)
 operation_file="$node_root/dev/shm/pgraft-node.operation" # while it is new or locked, leadership does not return (R43)
 extension_dir="$node_root/usr/share/postgresql/$major/extension"
 log_file="$node_root/var/log/postgresql/postgresql-$major-main.log"

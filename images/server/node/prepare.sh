@@ -7,8 +7,8 @@ prepare() {
   finish_adoption
   forget_renewal
   keep_system_identifier
-  remove_directory "$new_data_dir" # left by an abandoned clone
-  remove_directory "$old_data_dir"
+  remove_unused_data "$new_data_dir" # left by an abandoned clone
+  remove_retired_data
   rm -f "$only_copy_file" "$in_place_file" # they were about one clone
   remove_directory "$kept_wal_dir"
   make_private_directory "$raft_dir"
@@ -21,7 +21,7 @@ prepare() {
   durable_write "$role_conf_file" "$(initial_role_conf)"$'\n'
   take_lower_request
   ensure_settings_file
-  copy_access || note "the access rules cannot be copied into the data directory, where clones would get them"
+  (copy_access) || note "the access rules cannot be copied into the data directory, where clones would get them"
   write_configuration
 }
 

@@ -50,14 +50,14 @@ take_promoted_data() {
   note "leaves the standby cluster"
   lock_data
   leave_own_cluster
-  rm -rf "$spool_dir" "$new_data_dir"
+  remove_leftovers
   if [[ "$how" == @(own|seed) ]]; then
     [[ "$how" == own ]] || take_seed "$rest"
     incarnation="$(new_incarnation)"
     durable_write "$data_incarnation_file" "$incarnation"$'\n'
     durable_write "$incarnation_file" "$incarnation"$'\n'
   else
-    discard_directory "$data_dir"
+    remove_data 'the promotion has ended on other data, which this server copies'
   fi
   [[ "$how" == later ]] || durable_write "$token_file" "$token"$'\n'
   [[ "$how" != clone ]] || durable_write "$request_file" "clone $rest"$'\n'

@@ -88,12 +88,14 @@ expect_not_past() {
 
 # end_recovery <whole|partial>: uses the `limit` and the `time` of promotion_end.
 end_recovery() {
-  local bytes obstacle='' is_exhausted=no fetched own timeline commit
+  local bytes obstacle='' is_exhausted=no fetched own timeline commit replayed_on checkpoint_on
   begin_fetching
   [[ "$limit" == - ]] || limit="$(lsn_number "$limit")"
   own="$(printf '%08X' $((16#$target_timeline + 1)))"
   rm -rf "${data_dir:?}/pg_replslot/"*
-  if (($(control_value "Min recovery ending loc's timeline") == 16#$own || $(control_value "Latest checkpoint's TimeLineID") == 16#$own)); then
+  replayed_on="$(control_value "Min recovery ending loc's timeline")" || exit
+  checkpoint_on="$(control_value "Latest checkpoint's TimeLineID")" || exit
+  if ((replayed_on == 16#$own || checkpoint_on == 16#$own)); then
     rm -f "$data_dir"/*.signal
     start_quietly
   else
@@ -216,7 +218,7 @@ expect_no_page_changed() {
 
 # promotion_seed <planned|forced>: prints it as base64. After a forced promotion the source may still use the subscriptions.
 promotion_seed() {
-  local owned_options
+  local owned_options seed
   [[ -e "$promotion_dir/ended" ]] || fail "its recovery has not ended"
   if [[ ! -e "$promotion_dir/seeded" ]]; then
     lock_data
@@ -225,7 +227,9 @@ promotion_seed() {
     set_quiet_options
     new_data_dir="$data_dir" single_user postgres "${owned_options[@]}" -c shared_preload_libraries= -c shared_buffers=32MB \
       < <(promotion_statements "$1") 2>"$restore_dir/log" || fail "the data does not take changes: $(restore_error)"
-    durable_write "$seed_file" "$(tar --create --directory "$promotion_dir" global/pg_control --directory "$data_dir" pg_wal | gzip --fast | base64 --wrap 0)"
+    seed="$(tar --create --directory "$promotion_dir" global/pg_control --directory "$data_dir" pg_wal | gzip --fast | base64 --wrap 0)" ||
+      fail_on_disk 'the seed cannot be made'
+    durable_write "$seed_file" "$seed"
     durable_write "$promotion_dir/seeded" $'yes\n'
   fi
   cat "$seed_file"

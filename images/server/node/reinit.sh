@@ -38,7 +38,7 @@ reinit_step() {
       await_any_primary || return 0 # confirm it again just before the exchange (R7)
     fi
     expect_usable_copy
-    durable_write "$copy_dir/pgraft.incarnation" "$(read_line "$next_incarnation_file")"$'\n'
+    copy_line "$next_incarnation_file" "$copy_dir/pgraft.incarnation"
     take_copy
   fi
   finish_reinit
@@ -53,15 +53,17 @@ take_version_of_primary() {
   if ((version / 10000 == former_major)); then
     make_private_directory "$volume_dir/$former_major"
   else
-    remove_directory "$volume_dir/$former_major"
+    retire_former_version "it has no data, and the primary runs PostgreSQL $((version / 10000))"
+    remove_retired_version
   fi
 }
 
 # copy_for_reinit: a copy from before the reinit may have the very damage that it is to repair.
 copy_for_reinit() {
   local lack confirmed="$primary_flush"
-  remove_directory "$new_data_dir" # of an interrupted attempt
-  discard_directory "$copy_dir"
+  remove_unused_data "$new_data_dir" # of an interrupted attempt
+  remove_copy 'it was made before this reinit'
+  expect_no_copy_pause "$primary_host" "$primary_port"
   lack="$(lack_of_room "$primary_host" "$primary_port")" || exit 1
   if [[ -n "$lack" ]]; then
     expect_room_in_place "$primary_host" "$primary_port"
@@ -71,8 +73,7 @@ copy_for_reinit() {
   set_phase cloning "$(copying "$primary_host" "$primary_port"), primary of term $primary_term ($loss_reason)" copying
   begin_reinit
   if [[ -n "$lack" ]] && has_data; then
-    note "there is no space for a copy beside the old data: removing that first"
-    discard_directory "$data_dir"
+    remove_data 'there is no space for a copy beside the old data'
   fi
   copy_data "$primary_host" "$primary_port"
   keep_copy "$primary_term"
@@ -84,7 +85,9 @@ has_begun_reinit() {
 
 # is_copy_finished: the incarnation is the last file written to the copy.
 is_copy_finished() {
-  [[ -s "$next_incarnation_file" && "$(read_line "$next_incarnation_file")" == "$(read_line "$new_data_dir/pgraft.incarnation")" ]]
+  local next
+  next="$(read_line "$next_incarnation_file")" || fail_on_disk "$next_incarnation_file cannot be read"
+  [[ -n "$next" && "$next" == "$(read_line "$new_data_dir/pgraft.incarnation")" ]]
 }
 
 # await_any_primary: false if another request arrives first.
@@ -119,13 +122,10 @@ begin_reinit() {
 }
 
 finish_reinit() {
-  if [[ -d "$data_dir" ]]; then
-    remove_directory "$old_data_dir"
-    durable_rename "$data_dir" "$old_data_dir"
-  fi
-  durable_rename "$new_data_dir" "$data_dir"
+  retire_data 'the finished copy of a reinit takes its place'
+  install_data "$new_data_dir" "$major"
   finish_adoption
-  discard_in_background "$old_data_dir"
+  remove_retired_data_later
   note "the data is a new copy, and waits to be added to the cluster"
 }
 
@@ -136,7 +136,7 @@ command_reinit() {
   has_intact_secrets || fail "this node has no secrets, or damaged ones; run npm start, which sends them again"
   ! is_superseded || fail "$superseded_advice"
   has_data || fail "there is no data in $data_dir: it is copied by itself, once a primary answers"
-  foreign="$(foreign_data)"
+  foreign="$(foreign_data)" || fail "the system identifier of the data cannot be checked; nothing was changed: look at the volume's disk"
   [[ -z "$foreign" ]] || fail "the data in $data_dir is of another cluster (system identifier $foreign); put the own data back, or move it away"
   expect_no_primary_here
   expect_primary

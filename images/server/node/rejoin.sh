@@ -52,7 +52,7 @@ rejoin_step() {
     return
   fi
   remove_stale_locks
-  remove_directory "$old_data_dir"
+  remove_retired_data
   remove_directory "$kept_wal_dir"
   if [[ "${rejoin[state]}" == working && "${rejoin[how]}" == rewind ]]; then
     note "an interrupted pg_rewind cannot be continued: clones instead"
@@ -134,11 +134,11 @@ refuse() {
 # finish_rejoin: the new data is in place. Its incarnation stays that of the Raft state, which has not changed (decision
 # 0007).
 finish_rejoin() {
-  durable_write "$data_incarnation_file" "$(read_line "$incarnation_file")"$'\n'
+  copy_line "$incarnation_file" "$data_incarnation_file"
   start_in_recovery
   discard_overrides
   set_rejoin state 'done'
-  discard_in_background "$old_data_dir"
+  remove_retired_data_later
   if ((rejoin[term] == 0)); then
     note "the data is whole again, taken from an earlier primary"
   else
@@ -158,8 +158,9 @@ give_up_data() {
 # them; `main.old` exists from the first rename until the new data is in place.
 rejoin_by_clone() {
   local copy_end
-  remove_directory "$new_data_dir"
+  remove_unused_data "$new_data_dir"
   if ! has_finished_copy; then
+    expect_no_copy_pause "${rejoin[host]}" "${rejoin[port]}"
     make_room_for_rejoin
     [[ -n "$aimed" ]] || return 0
     set_phase rejoining "$(copying "${rejoin[host]}" "${rejoin[port]}"), primary of term ${rejoin[term]}" copying
@@ -196,10 +197,9 @@ make_room_for_rejoin() {
       (($(lsn_number "$confirmed") <= $(lsn_number "$primary_flush"))) || confirmed="$primary_flush"
       expect_dispensable "$confirmed"
     fi
-    note "there is no space for a copy beside the old data, which cannot follow the primary: removing that first"
     give_up_data
     set_rejoin how clone
-    remove_directory "$data_dir"
+    remove_data 'there is no space for a copy beside the old data, which cannot follow the primary'
   fi
   expect_room "${rejoin[host]}" "${rejoin[port]}"
 }
@@ -207,11 +207,11 @@ make_room_for_rejoin() {
 # exchange_data: resumes after a crash.
 exchange_data() {
   if [[ ! -d "$old_data_dir" ]]; then
-    durable_rename "$data_dir" "$old_data_dir"
+    retire_data 'it cannot follow the primary, and a finished copy takes its place'
   fi
   if [[ ! -d "$data_dir" ]]; then
     [[ -d "$new_data_dir" ]] || take_copy
-    durable_rename "$new_data_dir" "$data_dir"
+    install_data "$new_data_dir" "$major"
   fi
   finish_rejoin
 }

@@ -7,13 +7,16 @@
 # Nothing records which backup precedes a restore point, so all are tried for one.
 recover_target() {
   local backup backups label first last end_lsn end_time known_wal unusable='' unusable_from='' shortfall=''
-  mapfile -t backups < <(list_backups "$info")
-  known_wal="$(printf '%s\n' "${backups[@]}" | cut -d ' ' -f 3)"
-  if [[ "$info" =~ '"id":"'([0-9-]+)'","max":'\"?([0-9A-F]*) ]]; then
-    [[ "${BASH_REMATCH[1]%-*}" == "$major" ]] ||
-      fail "the archive is of PostgreSQL ${BASH_REMATCH[1]%-*}, which $major cannot read; restore it with that as postgresVersion"
-    archive_path="archive/pgraft/${BASH_REMATCH[1]}"
-    known_wal+=$'\n'"${BASH_REMATCH[2]}"
+  local listed id
+  listed="$(list_backups <<<"$info")"
+  mapfile -t backups < <(printf '%s' "$listed")
+  known_wal="$(cut -d ' ' -f 3 <<<"$listed")"
+  id="$(archive_id <<<"$info")"
+  if [[ -n "$id" ]]; then
+    [[ "${id%-*}" == "$major" ]] ||
+      fail "the archive is of PostgreSQL ${id%-*}, which $major cannot read; restore it with that as postgresVersion"
+    archive_path="archive/pgraft/$id"
+    known_wal+=$'\n'"$(newest_archived <<<"$info")"
   fi
   for backup in "${backups[@]}"; do
     read -r label first last end_lsn end_time <<<"$backup"
@@ -41,14 +44,6 @@ recover_target() {
     'backup '*) fail "there is no backup ${to#* }; npm run backups lists them" ;;
     *) fail 'the archive has no backup, or lacks backup/pgraft/backup.info, which lists them; check the store' ;;
   esac
-}
-
-# list_backups <info>: the name, first and last segment, and the position and time of the end of each, newest first.
-list_backups() {
-  local fields='^"(\w{24})","stop":"(\w{24})".*"label":"([^"]+)","lsn":\{[^}]*"stop":"([^"]+)".*"timestamp":\{"start":[0-9]+,"stop":([0-9]+).*'
-  # not by ${1//...}, whose time grows with the square of the number of backups
-  # shellcheck disable=SC2001
-  sed 's/"archive":{"start":/\n/g' <<<"$1" | sed -nE "s/$fields/\\3 \\1 \\2 \\4 \\5/p" | tac
 }
 
 # is_candidate: for recover_target's backup. Its time is rounded down, so it serves only later seconds. Later backups

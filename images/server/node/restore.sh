@@ -30,7 +30,7 @@ command_restore() {
   write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
   expect_store "$restore_dir/store"
   info="$(archive_info --config-include-path="$restore_dir/store")"
-  remove_directory "$restored_dir"
+  remove_unused_data "$restored_dir"
   recover_target
   printf 'last_commit=%s\ninvalid=%s\n' "$(last_commit)" "$(invalid_databases)"
   [[ "$check" == no ]] || check_restored
@@ -44,7 +44,7 @@ command_restore() {
     return
   fi
   initdb --sync-only --pgdata "$new_data_dir" >/dev/null || fail "fsync of the restored data failed; look at the volume's disk"
-  durable_rename "$new_data_dir" "$restored_dir"
+  move_unused_data "$new_data_dir" "$restored_dir"
 }
 
 # command_list_archive: like command_backups, but for the store on standard input, so it needs no cluster.
@@ -81,7 +81,7 @@ fetch_backup() {
     'backup '*) target=(--type=immediate --target-action=promote) ;;
   esac
   [[ "$1" == 'backup '* ]] || target+=(--target-timeline=current)
-  remove_directory "$new_data_dir"
+  remove_unused_data "$new_data_dir"
   # At log level detail, pgBackRest prints its progress after each file.
   at_copy_rate pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --pg1-path="$new_data_dir" --process-max="$(clamp "$(nproc)" 2 8)" --log-level-console=detail "${target[@]}" "${@:2}" restore \
     2>&1 </dev/null | tee "$restore_dir/output" | print_progress

@@ -143,7 +143,7 @@ is_worth_another_try() {
 
 # control_value <label>: prints a value of pg_controldata.
 control_value() {
-  LC_ALL=C pg_controldata "$data_dir" | sed -n "s/^$1: *//p"
+  LC_ALL=C pg_controldata "$data_dir" | sed -n "s/^$1: *//p" || fail_on_disk "$data_dir/global/pg_control cannot be read"
 }
 
 connect_retry_ms=30000 # after this the data is cloned, which needs only replication connections

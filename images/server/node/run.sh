@@ -110,7 +110,7 @@ run_iteration() {
 wait_refused() {
   note "refused: $1"
   set_phase refused "$1"
-  [[ -n "$loss" || -n "$(foreign_data)" ]] || start_voter
+  [[ -n "$loss" ]] || may_be_foreign || start_voter
   if operator_request_pending; then
     pause_for 2000 # the request itself was refused, and the caller retries it
   fi

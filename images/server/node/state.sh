@@ -153,7 +153,8 @@ postmaster_status() {
 system_identifier() {
   local control
   if [[ -f "$1/global/pg_control" ]]; then
-    control="$(LC_ALL=C pg_controldata "$1" 2>&1)" || true
+    control="$(LC_ALL=C pg_controldata "$1" 2>&1)" || (($? < status_not_run)) ||
+      [[ "$control" == *'CRC checksum does not match'* ]] || return 1
     if [[ "$control" != *'CRC checksum does not match'* && "$control" =~ 'Database system identifier:'\ *([0-9]+) ]]; then
       printf '%s' "${BASH_REMATCH[1]}"
     fi

@@ -71,11 +71,6 @@ await_true() {
   done
 }
 
-# control_value <label of pg_controldata>
-control_value() {
-  LC_ALL=C pg_controldata "$data_dir" | sed -n "s/^$1: *//p"
-}
-
 # upgrade_archive: on the primary, once every server has all of its WAL. The commit deletes that.
 upgrade_archive() {
   local file name

@@ -85,7 +85,7 @@ set_upgrade_phase() {
 
 # tidy_upgrade: periodically. The main loop does not notice a session that was killed while PostgreSQL runs.
 tidy_upgrade() {
-  [[ ! -e "$replaced_dir" ]] || rm -rf "$replaced_dir"
+  remove_retired_version
   is_upgrade_marked && postgresql_runs && lock_upgrade 0 || return 0
   (undo_unless_decided) &
   unlock_upgrade
@@ -107,9 +107,9 @@ undo_upgrade() {
   if [[ -e "$control.old" && ! -e "$control" ]]; then
     durable_rename "$control.old" "$control"
   fi
-  remove_directory "$upgraded_dir" # before 17 starts: its files must have one name
+  remove_unused_data "$upgraded_dir" # before 17 starts: its files must have one name
   durable_remove "$upgrade_mark_file"
-  remove_directory "$upgrade_dir"
+  remove_unused_data "$upgrade_dir"
   rmdir --ignore-fail-on-non-empty "${upgrade_dir%/*}"
 }
 
@@ -130,7 +130,7 @@ end_upgrade_processes() {
 
 # commit_upgrade: with the lock, once the new data is synced.
 commit_upgrade() {
-  is_upgrade_committed || mv -T "$upgraded_dir" "$volume_dir/$newer_major/main"
+  is_upgrade_committed || install_data "$upgraded_dir" "$newer_major"
   sync "$volume_dir/$newer_major"
 }
 
@@ -138,25 +138,26 @@ commit_upgrade() {
 # a new Raft group. That has a new key, because a greeting names no group, and a server of the old one could return.
 take_upgraded_data() {
   is_upgrade_marked && ((major == newer_major)) || return 0
-  local lock incarnation
+  local lock incarnation key members
   note "takes the upgraded data, and forms a new Raft group"
   sync "$version_dir"
-  [[ ! -e "$volume_dir/$former_major" ]] || durable_rename "$volume_dir/$former_major" "$replaced_dir"
+  retire_former_version "the upgrade to PostgreSQL $newer_major is committed"
   keep_added_files "$replaced_dir/main"
   find "$raft_dir" -mindepth 1 -delete
   incarnation="$(new_incarnation)"
   durable_write "$data_incarnation_file" "$incarnation"$'\n'
   durable_write "$incarnation_file" "$incarnation"$'\n'
-  durable_write "$token_file" "$(read_line "$upgrade_dir/formation.token")"$'\n'
+  copy_line "$upgrade_dir/formation.token" "$token_file"
+  key="$(read_line "$upgrade_dir/raft.key")"
+  members="$(read_line "$upgrade_dir/initial_cluster")"
   exec {lock}<"$cluster_dir"
   flock "$lock"
-  write_checked "${secret_files[raft_key]}" "$(read_line "$upgrade_dir/raft.key")"$'\n' \
-    "$initial_cluster_file" "$(read_line "$upgrade_dir/initial_cluster")"$'\n'
+  write_checked "${secret_files[raft_key]}" "$key"$'\n' "$initial_cluster_file" "$members"$'\n'
   exec {lock}<&-
   durable_remove "$system_identifier_file"
   forget_archive
   durable_remove "$upgrade_mark_file"
-  remove_directory "$upgrade_dir"
+  remove_unused_data "$upgrade_dir"
 }
 
 # keep_added_files <old data directory>: such as the certificates that a user's settings name.

@@ -11,7 +11,7 @@ run_upkeep() {
     tick 10
     update_wal_limits || true
     end_dead_clients || true
-    remove_needless_copies || true
-    tidy_upgrade || true
+    (remove_needless_copies) || true
+    (tidy_upgrade) || true
   done
 }

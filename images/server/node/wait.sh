@@ -5,6 +5,8 @@
 stopping=0     # set by SIGTERM and SIGINT
 child_status=0 # of the last child waited for
 
+readonly status_not_run=126 # from here on, a status is no answer: the program could not be started, or was killed
+
 # clock: sets `now` to the milliseconds since boot, which is monotonic.
 clock() {
   local uptime rest

@@ -102,7 +102,7 @@ describe('pgraft-node backup', () => {
     tell(...given);
     node.write(failure, 'the store is away');
     node.program('psql', 'echo t');
-    node.program('pgbackrest', 'true');
+    node.program('pgbackrest', 'echo []');
     expect(node.command(['backup']).status).toBe(0);
     expect(node.has(failure)).toBe(false);
   });
@@ -111,7 +111,7 @@ describe('pgraft-node backup', () => {
     const isFree = 'flock --nonblock "$PGRAFT_ROOT/dev/shm/pgraft-node.operation" true';
     tell(...given);
     node.program('psql', 'echo t');
-    node.program('pgbackrest', `[[ "$*" != *backup ]] || ! ${isFree}`);
+    node.program('pgbackrest', `echo []; [[ "$*" != *backup ]] || ! ${isFree}`);
     expect(node.command(['backup'])).toMatchObject({ status: 0 });
     expect(node.call(isFree).status).toBe(0);
   });
@@ -119,7 +119,7 @@ describe('pgraft-node backup', () => {
   it('names the signal that has ended pgBackRest', () => {
     tell(...given);
     node.program('psql', 'echo t');
-    node.program('pgbackrest', '[[ "$*" != *backup ]] || kill -KILL $$');
+    node.program('pgbackrest', 'echo []; [[ "$*" != *backup ]] || kill -KILL $$');
     expect(node.command(['backup']).stderr).toContain('the backup failed: pgBackRest was ended by SIGKILL');
   });
 

@@ -82,7 +82,7 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
       node.write('other.copy', 't\n');
       node.program(
         'rm',
-        `[[ "$*" != "-rf $PGRAFT_ROOT/${data}"@(|.gone) ]] || echo 1612 >"$PGRAFT_ROOT/free"; exec /usr/bin/rm "$@"`,
+        `[[ "$*" != "-rf $PGRAFT_ROOT/${data}.gone" ]] || echo 1612 >"$PGRAFT_ROOT/free"; exec /usr/bin/rm "$@"`,
       );
     });
 
@@ -259,4 +259,25 @@ describe('a start of incomplete data that fails after a long time', () => {
     expect(node.read(rejoinFile)).toContain('state done');
     expect(node.state()['message']).toMatch(/3 clones in a row have not helped: .*invalid page.*npm run reinit -- /);
   });
+});
+
+it('R31: copies from a source with a wrong checksum pause ever longer, and those from another do not', () => {
+  node.program(
+    'pg_basebackup',
+    `echo >>"$PGRAFT_ROOT/copies"; echo 'pg_basebackup: error: checksum error occurred' >&2; exit 1`,
+  );
+  const attempt = (minute: number, host = 'host2') => {
+    const statements = `clock() { now=${minute * 60_000}; }; clone_data ${host} 5432`;
+    const { stderr } = node.call(statements, [], { PGRAFT_NODE_ID: '1', PGRAFT_NAME: 'primary' });
+    return `copy ${node.read('copies').length}, ${/pause of (\d+ min)/.exec(stderr)?.[1] ?? stderr}`;
+  };
+  expect([...[0, 0.5, 1, 4, 5, 21].map((minute) => attempt(minute)), attempt(22, 'host3')]).toEqual([
+    'copy 1, 1 min',
+    'copy 1, 1 min',
+    'copy 2, 4 min',
+    'copy 2, 4 min',
+    'copy 3, 16 min',
+    'copy 4, 60 min',
+    'copy 5, 1 min',
+  ]);
 });

@@ -56,7 +56,7 @@ describe('R31: a rewind that adds 5000 MB', () => {
     before('pg_rewind', 'echo 127 >"$PGRAFT_ROOT/less"; /usr/bin/mv "$PGRAFT_ROOT"/{less,free}; exec sleep 50');
     node.program(
       'rm',
-      `[[ "$*" != "-rf $PGRAFT_ROOT/${data}" ]] || echo 6000 >"$PGRAFT_ROOT/free"; exec /usr/bin/rm "$@"`,
+      `[[ "$*" != "-rf $PGRAFT_ROOT/${data}.gone" ]] || echo 6000 >"$PGRAFT_ROOT/free"; exec /usr/bin/rm "$@"`,
     );
     expect(succeeds(node.run()).stderr).toContain('pg_rewind is stopped with 127 MB free');
     expect(node.ran).toEqual(['recovery', 'pg_basebackup']);
