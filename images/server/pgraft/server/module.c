@@ -20,6 +20,7 @@
 
 #include "server/consumer_gate.h"
 #include "server/consumer_limit.h"
+#include "server/database_copy.h"
 #include "server/database_drop.h"
 #include "server/exit_cause.h"
 #include "server/gate.h"
@@ -115,6 +116,7 @@ _PG_init(void)
 	pgraft_role_settings_guard();
 	pgraft_replay_waits_install();
 	pgraft_refuse_statements();
+	pgraft_database_copy_install();
 	pgraft_subscriptions_guard();
 	pgraft_wal_receiver_preload();
 	pgraft_postmaster_probe_install();
