@@ -73,7 +73,7 @@ export function settingsPage(): string {
       '(`shared_buffers`, `max_connections`) replaces the servers one by one; all others are reloaded. For those that a library reads only at a start, the deploy restarts the servers. To archive WAL with your own tool instead of ' +
       "[backups](../guide/backups.md), set `archive_command`. If you also set `archive_mode` before the first deploy, segments have PostgreSQL's 16 MB instead of 4 ([decision 0020](../internals/decisions/0020-segments-of-four-megabytes.md)).",
     `Of the extension only ${tunableExtensionSettings.map((name) => `\`pgraft.${name}\``).join(', ')} can be set.`,
-    "pgraft takes three of the `max_worker_processes` (9 by default), and PostgreSQL's launcher of logical replication one. Parallel queries, subscriptions and extensions share the other five, or four with `logicalReplication`, so raise the limit for pg_cron or TimescaleDB.",
+    "pgraft takes three of the `max_worker_processes` (9 by default), and PostgreSQL's launcher of logical replication one. Parallel queries, subscriptions and extensions share the other five, or four with `logicalReplication`, so raise the limit for pg_cron or TimescaleDB. A deploy [refuses a limit that is too low](deploys.md#room-for-background-workers).",
     'The cluster manages the settings below. `ALTER SYSTEM`, `ALTER DATABASE` and `ALTER ROLE` refuse them, except `synchronous_commit`, which a session, a role or a database may ' +
       'choose for itself. Values that an older version or a manual edit left in postgresql.auto.conf are removed when the server starts. ' +
       'With `tls` or `hosts`, the same holds for `ssl`, `ssl_cert_file` and `ssl_key_file`.',

@@ -248,6 +248,11 @@ export function maxConsumersIn(environment: readonly string[]): number | undefin
   return Number(variableIn(environment, 'PGRAFT_MAX_CONSUMERS')) || undefined;
 }
 
+/** The max_worker_processes of a server with these variables; NaN if it is no number. */
+export function workerLimitIn(environment: readonly string[]): number {
+  return Number(restartSettingsIn(environment)['max_worker_processes'] ?? limitDefaults['max_worker_processes']);
+}
+
 /** The libraries that a server with these variables preloads, beside pgraft. */
 export function librariesIn(environment: readonly string[]): string[] {
   return variableIn(environment, 'PGRAFT_PRELOAD_LIBRARIES')

@@ -2,6 +2,7 @@
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { nodeName } from '../../cluster/topology.js';
 import { codeOf, messageOf } from '../lib/errors.js';
+import { overflowedJson, overflowedSchema } from './overflowed.js';
 import { isBusy, tooManyConnections } from './patience.js';
 import { readPreference } from './preference.js';
 import type { Sql, SqlRow } from './sql.js';
@@ -35,6 +36,7 @@ const postgresFacts = `
          current_setting('synchronous_standby_names') as synchronous_names,
          current_setting('pgraft.logical_replication', true) as logical_replication,
          current_setting('server_version') as version,
+         ${overflowedJson}::text as overflowed,
          (select coalesce(sum(checksum_failures), 0) from pg_stat_database)::int as checksum_failures`;
 
 const streamFacts = `
@@ -98,6 +100,8 @@ function busyAnswer(error: unknown): SqlAnswer {
 }
 
 function readPostgres(facts: SqlRow, streams: readonly SqlRow[]): PostgresView {
+  const overflowed =
+    typeof facts['overflowed'] === 'string' ? overflowedSchema.parse(JSON.parse(facts['overflowed'])) : [];
   return {
     accepting: true,
     inRecovery: facts['in_recovery'] === true,
@@ -110,6 +114,7 @@ function readPostgres(facts: SqlRow, streams: readonly SqlRow[]): PostgresView {
     ...(facts['lacks_checkpoint'] === true && { lacksCheckpoint: true }),
     checksumFailures: Number(facts['checksum_failures'] ?? 0),
     ...(facts['logical_replication'] === 'on' && { logicalReplication: true }),
+    ...(overflowed.length > 0 && { overflowed }),
     streams: streams.filter((row) => !isCopy(row)).map(readStream),
     copies: streams.filter((row) => isCopy(row) && typeof row['copied'] === 'string').map(readCopy),
   };

@@ -3,6 +3,7 @@ import pg from 'pg';
 import * as z from 'zod';
 import { askServer, type Answer } from './ask-server.js';
 import type { Docker } from './docker.js';
+import { overflowedJson, overflowedSchema } from './overflowed.js';
 import { slotHasItsWal } from './slot-wal.js';
 
 /** Where a server's volume is mounted; everything else is gone with the container. */
@@ -27,6 +28,9 @@ const schema = z.object({
   consumers: z.number(),
   /** The replication origins in use. They have the same limit as the slots. */
   origins: z.number(),
+  /** The enabled ones. Each keeps a background worker on the primary. */
+  subscriptions: z.number(),
+  overflowed: overflowedSchema,
   /** Those outside the volume. The extension refuses them, but an older version allowed them. */
   tablespaces: z.array(z.string()),
   /** The oldest first. Only a primary lists them. */
@@ -67,6 +71,8 @@ select json_build_object(
                    from pg_replication_slots where not temporary and slot_name !~ '^pgraft_node_' order by slot_name),
   'consumers', (select count(*) from pg_stat_replication where usename <> 'pgraft_replication'),
   'origins', (select count(*) from pg_show_replication_origin_status()),
+  'subscriptions', (select count(*) from pg_subscription where subenabled),
+  'overflowed', ${overflowedJson},
   'tablespaces', array(select format('%I in %s', spcname, location) from pg_tablespace, pg_tablespace_location(oid) location
                         where location like '/%' and location not like '${volumeDirectory}/%'),
   'prepared', array(select format('%L in database %I', gid, database) from pg_prepared_xacts order by prepared),

@@ -18,6 +18,7 @@ import type {
 import type { MachineView } from './docker.js';
 import type { OutdatedExtension } from './outdated-extensions.js';
 import type { NodeAnswer } from './node-state.js';
+import type { Overflowed } from './overflowed.js';
 import type { Preference } from './preference.js';
 import type { UpgradeRecord } from './upgrade-record.js';
 import type { Verification } from './verification.js';
@@ -161,6 +162,8 @@ export type PostgresView =
       readonly streams: readonly StreamView[];
       /** On the primary: the base backups in progress. @default - none */
       readonly copies?: readonly CopyView[];
+      /** On the primary: the transactions that a starting standby waits for. @default - none */
+      readonly overflowed?: Overflowed;
     };
 
 /** A row of pg_stat_progress_basebackup. */

@@ -18,6 +18,7 @@ import { sizeText } from './format.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
 import { standbyMeaning, standbyOf, standbyProblems } from './standby.js';
+import { startingProblem, votesWhileStarting } from './starting-standby.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
 import { upgradeProblems } from './upgrade.js';
 import { verificationProblems } from './verification-lines.js';
@@ -80,7 +81,8 @@ export function healthSentence(view: ClusterView): string {
 /** The quorum state, based on which voters answer. Until the members are known, every node counts as a voter. */
 export function quorumOf(view: ClusterView) {
   const voters = votersOf(view);
-  const votes = (node: NodeView) => node.raft.available || (whyBusy(node) !== undefined && isHeard(view, node.id));
+  const votes = (node: NodeView) =>
+    node.raft.available || (whyBusy(node) !== undefined && isHeard(view, node.id)) || votesWhileStarting(view, node);
   const down = view.nodes.filter((node) => !votes(node)).map(({ id }) => id);
   return { ...quorumState(voters, down), needed: majority(voters.length) };
 }
@@ -159,7 +161,9 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
       const isEmptied =
         phase === 'waiting' && data === 'none' && configured === 'no' && view.members.some(({ id }) => id === node.id);
       const remedy = isEmptied ? `; its volume is empty, and ${commandName('start')} has it copy the data again` : '';
-      return `${phase}: ${message || postgres.problem}${copiedPhrase(view, node)}${remedy}`;
+      return (
+        startingProblem(view, node) ?? `${phase}: ${message || postgres.problem}${copiedPhrase(view, node)}${remedy}`
+      );
     }
     return `PostgreSQL does not answer${since}: ${postgres.problem}`;
   }

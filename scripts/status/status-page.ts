@@ -3,6 +3,7 @@ import { backupLines } from './backup-lines.js';
 import { tlsLines } from './certificates.js';
 import { failoverSafety, failoverSentence } from './failover.js';
 import { downSince, healthSentence, problemsOf, quorumOf } from './health.js';
+import { votesWhileStarting } from './starting-standby.js';
 import { plain, sizeText, type Paint } from './format.js';
 import { unaskedLeader } from './machine-advice.js';
 import { machineLines, machinesThatMayFail } from './machines.js';
@@ -126,14 +127,16 @@ function containerLines({ nodes }: ClusterView, paint: Paint): string[] {
   );
 }
 
-function postgresLines({ nodes }: ClusterView, paint: Paint): string[] {
+function postgresLines(view: ClusterView, paint: Paint): string[] {
   return table(
-    nodes,
+    view.nodes,
     ({ container }) => container,
     (node) => {
       const { postgres, raft } = node;
       const busy = whyBusy(node);
       if (busy !== undefined) return paint.notable(`busy (${busyRole(node)}${busy})`);
+      if (votesWhileStarting(view, node))
+        return paint.notable('not accepting connections (starting: votes and confirms commits)');
       if (!postgres.accepting) return paint.bad(whyNotAccepting(node, postgres.problem));
       if (postgres.inRecovery) return paint.good('accepting connections (replica)');
       if (raft.available && raft.writable) return paint.good('accepting connections (primary)');
@@ -157,9 +160,10 @@ function whyNotAccepting({ docker, entryPoint, unreachable }: NodeView, problem:
   return `not accepting connections (${message === '' ? phase : `${phase}: ${message}`})`;
 }
 
-function raftLines({ nodes }: ClusterView, paint: Paint): string[] {
-  return table(nodes, raftLabel, (node) => {
+function raftLines(view: ClusterView, paint: Paint): string[] {
+  return table(view.nodes, raftLabel, (node) => {
     const { raft } = node;
+    if (votesWhileStarting(view, node)) return paint.notable('state=unknown, the leader hears it');
     if (!raft.available) return paint.bad(`state=${whyBusy(node) === undefined ? 'unavailable' : 'unknown'}`);
     const colours: Record<string, Paint[keyof Paint]> = { leader: paint.leader, follower: paint.good };
     return (colours[raft.state] ?? paint.notable)(`state=${raft.state}, term=${raft.term}`);

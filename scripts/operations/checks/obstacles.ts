@@ -11,6 +11,7 @@ import {
   settingsToRestartFor,
 } from '../settings/declared-settings.js';
 import { merged, someOf, type Findings } from '../../preflight/findings.js';
+import { restartObstacle } from '../../status/starting-standby.js';
 import { limitConflict } from '../members/roll-plan.js';
 import { consumersProblem, consumerWarnings, switchoverRefusals, type Answered } from './slot-checks.js';
 
@@ -25,9 +26,11 @@ export interface Restart {
 export interface Obstacles extends Findings {
   /** The servers that answered, the primary first. */
   readonly answering: readonly Container[];
+  /** Of the first of them. */
+  readonly facts: ServerFacts | undefined;
   /** The servers that keep their containers, and are restarted at the end of the deploy. */
   readonly restarts: readonly Restart[];
-  /** What the deploy goes ahead with, although it costs a consumer its slot or its connection; in sentences. */
+  /** What the deploy goes ahead with, although it may have to wait, or costs a consumer its slot or its connection; in sentences. */
   readonly warnings: readonly string[];
 }
 
@@ -72,7 +75,10 @@ export async function findServerObstacles(
   const slots = judgeSlots([...answered, ...leaving.answered], staying, cluster, restarts);
   const unchecked = [...untriedSettings(answering, cluster), ...leaving.unchecked];
   const found = merged({ refusals: [...refusals, ...slots.refusals], unchecked }, ...silent);
-  return { ...found, answering, restarts, warnings: slots.warnings };
+  const restartsStandby = staying.length > 1 && (isRolled || restarts.length > 0);
+  const awaited = restartsStandby ? restartObstacle(primary?.facts.overflowed ?? []) : undefined;
+  const warnings = slots.warnings.concat(awaited === undefined ? [] : `The deploy waits, and may stop: ${awaited}.`);
+  return { ...found, answering, facts: answered[0]?.facts, restarts, warnings };
 }
 
 /** Their slots go with them. One that is broken must not stop its own removal. */

@@ -18,6 +18,7 @@ import { findServerObstacles, type Obstacles, type Restart } from './obstacles.j
 import { reportRefusals } from './report-refusals.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { hasNewBucket, trySettings } from './trial.js';
+import { checkWorkerRoom } from './worker-room.js';
 import type { PlannedUpgrade } from '../../plan/upgrade.js';
 import { findVersionChange, previewUpgrade, type VersionChange } from '../upgrade/check.js';
 import { UnreachableError } from '../../access/docker-errors.js';
@@ -116,14 +117,19 @@ export async function checkHost(
 /** What depends on the data, and so can change between two deploys of the same code. */
 export async function checkData(
   cluster: HookCluster,
-  { containers }: ClusterObjects,
+  { containers, volumes }: ClusterObjects,
   isBuilt: boolean,
   tools: RuleTools,
-): Promise<Omit<Obstacles, 'answering'>> {
-  const { answering, restarts, warnings, ...obstacles } = await findServerObstacles(containers, cluster, tools.docker);
+): Promise<Omit<Obstacles, 'answering' | 'facts'>> {
+  const { answering, facts, restarts, warnings, ...obstacles } = await findServerObstacles(
+    containers,
+    cluster,
+    tools.docker,
+  );
   const staying = containers.filter(({ node }) => cluster.definitions[node] !== undefined);
   const lost = await findLostDependencies(cluster.server, { containers: staying, answering, isBuilt }, tools);
-  return { ...merged(obstacles, lost), restarts, warnings };
+  const room = await checkWorkerRoom(cluster, { containers: staying, volumes, facts, isBuilt }, tools.docker);
+  return { ...merged(obstacles, lost, room), restarts, warnings: warnings.concat(room.warnings ?? []) };
 }
 
 /** Whether an earlier deploy has tried this image with these settings and this backup store. */

@@ -10,6 +10,7 @@ import { notYetIn } from '../../status/outlook.js';
 import { openWatch } from '../../access/read.js';
 import { findNode, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { existing } from './departure-tools.js';
+import { whyNotRestartable } from './roll-plan.js';
 import { spareStandby } from '../clients/hold-clients.js';
 import { runNodeCommand } from '../node-commands.js';
 import { endPause, pauseFailover } from '../leader/pause.js';
@@ -49,7 +50,12 @@ export async function restartServer(
       const members = view.members.map((member) => member.id);
       return problems.length === 0 ? found(view) : notYetIn(view, problems.join('; '), members);
     };
-    const view = await waitUntil(`a healthy cluster, before ${container} is restarted`, healthy, wait);
+    const restartable = async () => {
+      const result = await healthy();
+      const reason = result.done ? whyNotRestartable(result.value, id) : undefined;
+      return reason === undefined ? result : notYet(reason);
+    };
+    const view = await waitUntil(`a healthy cluster, before ${container} is restarted`, restartable, wait);
     const [node, primary] = [findNode(view, id), primaryOf(view)];
     if (node === undefined || primary === undefined) throw new Error(`a healthy cluster lacks ${container}`);
     if (primary.id === id && lowers) {

@@ -4,6 +4,7 @@ import { rollOrder } from '../../../cluster/roll-order.js';
 import { UserError } from '../../lib/errors.js';
 import type { Container } from '../../access/docker.js';
 import { problemsOfMembers, votersOf } from '../../status/health.js';
+import { overflowedIn, restartObstacle, votesWhileStarting } from '../../status/starting-standby.js';
 import { findNode, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 /**
@@ -61,6 +62,13 @@ export function whyNotStoppable(view: ClusterView, id: number): string | undefin
   if (votersOf(view).length === 1 && primaryOf(view)?.id === id) return undefined;
   const problems = problemsOfMembers(view, id);
   return problems.length === 0 ? undefined : problems.join('; ');
+}
+
+/** Why member `id` would not come back from a restart now. The primary's transactions end when it is stopped. */
+export function whyNotRestartable(view: ClusterView, id: number): string | undefined {
+  const node = findNode(view, id);
+  if (node === undefined || primaryOf(view)?.id === id) return undefined;
+  return serves(node) || votesWhileStarting(view, node) ? restartObstacle(overflowedIn(view)) : undefined;
 }
 
 /** Whether server `id` exists, and its PostgreSQL and Raft answer. */

@@ -20,7 +20,14 @@ import { comparisonLimit } from '../checks/expect-agreement.js';
 import { spareStandby } from '../clients/hold-clients.js';
 import { runNodeCommand } from '../node-commands.js';
 import { endPause, pauseFailover } from '../leader/pause.js';
-import { isPrimaryFirst, otherMembers, outdatedMembers, predecessors, whyNotStoppable } from './roll-plan.js';
+import {
+  isPrimaryFirst,
+  otherMembers,
+  outdatedMembers,
+  predecessors,
+  whyNotRestartable,
+  whyNotStoppable,
+} from './roll-plan.js';
 import { switchover } from '../leader/switchover.js';
 
 const deadlines = {
@@ -195,7 +202,7 @@ class Replacement {
 
   async #canStop(): Promise<ProbeResult<ClusterView>> {
     const view = existing(await this.#look(), this.tools.cluster.prefix);
-    const reason = whyNotStoppable(view, this.input.node);
+    const reason = whyNotStoppable(view, this.input.node) ?? whyNotRestartable(view, this.input.node);
     return reason === undefined ? found(view) : notYetIn(view, reason, otherMembers(view, this.input.node));
   }
 

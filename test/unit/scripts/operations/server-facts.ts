@@ -33,5 +33,6 @@ export function entry(name: string, value: string, file: string, error = ''): Se
 /** Those of a primary with PostgreSQL's defaults. */
 export function facts(changes: Partial<ServerFacts> = {}): ServerFacts {
   const none = { logicalSlots: [], validSlots: [], tablespaces: [], prepared: [], files: [], rejected: [] };
-  return { standby: false, ...none, slots: [], consumers: 0, origins: 0, running: {}, ...changes };
+  const counts = { consumers: 0, origins: 0, subscriptions: 0 };
+  return { standby: false, ...none, ...counts, slots: [], overflowed: [], running: {}, ...changes };
 }
