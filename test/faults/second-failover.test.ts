@@ -103,17 +103,17 @@ async function strike(earlier: readonly Strike[]): Promise<Strike> {
   return { victim, timeline, at };
 }
 
-/** From the opening of commits to the end of the requested checkpoint, which follows the one that it has hurried. */
+/** From the opening of commits to the end of the first checkpoint, or of the requested one unless PostgreSQL skips that. */
 function hurriedIn(log: string): (Span & { readonly megabytes: number })[] {
-  return log
-    .split(/^(?=.*commits are accepted)/m)
-    .slice(1)
-    .flatMap((reign) => {
-      const [text, end] = /^[^]*?checkpoint starting: immediate[^]*?\n(\S+) .*checkpoint complete.*/.exec(reign) ?? [];
-      if (text === undefined || end === undefined || text.includes('entering standby mode')) return [];
-      const buffers = [...text.matchAll(/complete: wrote (\d+)/g)].reduce((sum, [, count]) => sum + Number(count), 0);
-      return { from: Date.parse(text.slice(0, text.indexOf(' '))), to: Date.parse(end), megabytes: buffers / 128 };
-    });
+  const timeOf = (line: string) => Date.parse(line.slice(0, line.indexOf(' ')));
+  return log.split(/^(?=.*(?:commits are accepted|entering standby mode))/m).flatMap((run) => {
+    if (!run.includes('commits are accepted')) return [];
+    const count = /checkpoint complete[^]*checkpoint starting: immediate$/m.test(run) ? 2 : 1;
+    const ends = [...run.matchAll(/^.*checkpoint complete: wrote (\d+)/gm)].slice(0, count);
+    const last = ends.at(-1)?.[0];
+    const megabytes = ends.reduce((sum, [, buffers]) => sum + Number(buffers) / 128, 0);
+    return last === undefined ? [] : { from: timeOf(run), to: timeOf(last), megabytes };
+  });
 }
 
 function p99(commits: readonly Span[]): string {
