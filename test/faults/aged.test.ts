@@ -24,5 +24,8 @@ it('an aged cluster loses nothing in a short campaign with a power cut of all it
   expect(totals.snapshots).toBeGreaterThan(0);
   expect(totals.standbyReads).toBeGreaterThan(0);
   expect(totals.rewrites).toBeGreaterThan(0);
+  expect(totals.operations).toBeGreaterThan(20);
+  expect(totals.cancels).toBeGreaterThan(0);
+  expect(totals.sums).toBeGreaterThan(5);
   expect(totals.transfers).toBeGreaterThan(50);
 });

@@ -6,7 +6,7 @@ import type { Burst } from './schedule.js';
 
 /** A server keeps about 80 MB of WAL. */
 export const smallLimits = `
-shared_buffers = '32MB'
+shared_buffers = '16MB'
 min_wal_size = '32MB'
 max_wal_size = '32MB'
 wal_keep_size = '48MB'
@@ -35,11 +35,18 @@ export async function age(cluster: FaultCluster, ledger: Ledger): Promise<void> 
   }
 }
 
+/** Statements that write about so much WAL. */
+export function refill({ megabytes, rows }: Pick<Burst, 'megabytes' | 'rows'>): string[] {
+  const { perMegabyte, value } = rowsOf[rows];
+  return [
+    'TRUNCATE burst',
+    `INSERT INTO burst SELECT g, ${value} FROM generate_series(1, ${megabytes * perMegabyte}) AS g`,
+  ];
+}
+
 /** The shelf changes last, so that a standby whose replay lags has yet to get there. */
 export async function burst(cluster: FaultCluster, ledger: Ledger, plan: Burst): Promise<void> {
-  const { perMegabyte, value } = rowsOf[plan.rows];
-  const fill = `INSERT INTO burst SELECT g, ${value} FROM generate_series(1, ${plan.megabytes * perMegabyte}) AS g`;
-  await onPrimary(cluster, ['TRUNCATE burst', fill]);
+  await onPrimary(cluster, refill(plan));
   await ledger.restock();
   const last = [...Array.from({ length: plan.entries }, () => raftEntry), ...(plan.checkpoint ? ['CHECKPOINT'] : [])];
   await onPrimary(cluster, last, superuser);

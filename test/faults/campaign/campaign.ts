@@ -9,8 +9,19 @@ import { whyNoDisks } from '../disks.js';
 import type { FaultCluster } from '../fault-cluster.js';
 import { filesAfterPowerCut } from '../power.js';
 import { goesOn } from '../verify.js';
-import { audit, judgeClients, judgeConsumer, judgeLogs, judgeServers, recoveryDeadline, unlessStuck } from './judge.js';
+import {
+  audit,
+  judgeClients,
+  judgeConsumer,
+  judgeHistory,
+  judgeLogs,
+  judgeServers,
+  judgeSums,
+  recoveryDeadline,
+  unlessStuck,
+} from './judge.js';
 import { despiteFailovers } from './own-failovers.js';
+import { buildChecker } from './porcupine.js';
 import { play, type Outcome } from './round.js';
 import { blockLength, describeRound, roundOf, type Round, type Schedule } from './schedule.js';
 import { beginSideLoad, readOnStandbys } from './side-loads.js';
@@ -34,8 +45,9 @@ export interface CampaignOptions extends Schedule {
 /** Milliseconds for a second look at a cluster that was waited for in vain already. */
 const lastLook = 5_000;
 
-/** @throws UserError when power cuts are asked for, and this machine cannot make them */
+/** @throws UserError without Go, or when power cuts are asked for and this machine cannot make them */
 export async function campaign(options: CampaignOptions): Promise<Totals> {
+  await buildChecker();
   return new Campaign(options).run();
 }
 
@@ -131,11 +143,13 @@ class Campaign {
       if (isInterrupted()) return false;
       found.push(...(await judgeServers(stage, isSound() ? recoveryDeadline : lastLook)));
       await then(async () => countAge(stage, totals).then(() => []));
+      await then(async () => judgeHistory(stage, round, totals));
       await then(async () => judgeConsumer(stage, totals));
       const isLast = this.#isOver() || (endsBlock && servers === undefined);
       const isAudited = endsBlock || isLast;
       if (mix === 'all' || isAudited) await then(async () => judgeClients(stage));
       if (isAudited) await then(async () => audit(stage, totals));
+      found.push(...judgeSums(stage, totals));
       if (isAudited || !isSound()) found.push(...(await judgeLogs(stage, totals)));
       if (isAudited && !isLast) await then(async () => this.#beginBlock(stage));
       // an interruption skips checks, so the round must not be reported as whole
@@ -155,7 +169,7 @@ class Campaign {
   /** @throws UserError when the cluster could not be healed, or not be written to while the round's clients were there */
   async #playBesideLoads(stage: Stage, round: Round): Promise<Finding[]> {
     const { signal, tell } = this.options;
-    const { cluster, load, ledger, rewrites } = stage;
+    const { cluster, load, ledger, rewrites, retries } = stage;
     const report = ({ what, at, missed, cut, isTakenBack }: Outcome) => {
       tell(`  ${String(at).padStart(5)} ms  ${what}${missed === undefined ? '' : `: came too late (${missed})`}`);
       if (missed === undefined) this.#totals.faults += 1;
@@ -166,6 +180,7 @@ class Campaign {
     };
     const loads = [
       await rewrites.begin(() => (this.#totals.rewrites += 1)),
+      retries.begin(() => (this.#totals.cancels += 1)),
       readOnStandbys(cluster, ledger, () => (this.#totals.standbyReads += 1)),
       ...round.loads.map((name) => beginSideLoad(cluster, name)),
     ];
@@ -200,7 +215,7 @@ class Campaign {
   }
 
   /** Everything that may explain a failure, in a directory that is named. */
-  async #keepEvidence({ cluster, load, cuts }: Stage, round: Round, findings: string): Promise<void> {
+  async #keepEvidence({ cluster, load, retries, cuts }: Stage, round: Round, findings: string): Promise<void> {
     const { seed, mix, servers, first, backups, slot, mutant, tell } = this.options;
     const directory = mkdtempSync(join(tmpdir(), `pgraft-faults-seed-${seed}-round-${round.number}-`));
     const keep = (name: string, text: string) => {
@@ -211,6 +226,7 @@ class Campaign {
     keep('round.json', JSON.stringify(round, undefined, 2));
     keep('power-cuts.json', JSON.stringify(outages, undefined, 2));
     keep('writes.json', `[\n${load.writes.map((write) => JSON.stringify(write)).join(',\n')}\n]\n`);
+    keep('history.json', `[\n${retries.history.map((one) => JSON.stringify(one)).join(',\n')}\n]\n`);
     keep('statuses.json', JSON.stringify(await cluster.statuses(), undefined, 2));
     await cluster.saveLogs(directory);
     const again = Object.entries({

@@ -9,9 +9,13 @@ import { missingInBackup, type Store } from '../store.js';
 import { openCheckout, runVerify } from '../verification/run-verify.js';
 import { standbysFirst, unhurried, verify, whole } from '../verify.js';
 import { alarmsIn, recycledIn } from './alarms.js';
+import { constantSum } from './constant-sum.js';
 import { checkOf, type Check, type Content } from './contents.js';
+import { staleLimit } from './history.js';
 import { onPrimary } from './on-primary.js';
 import { despiteFailovers } from './own-failovers.js';
+import { checkHistory } from './porcupine.js';
+import type { Round } from './schedule.js';
 import { brokenSessions } from './session-tables.js';
 import type { Stage } from './stage.js';
 import { findings, type Finding, type Totals } from './totals.js';
@@ -46,7 +50,7 @@ export async function judgeServers(stage: Stage, deadline = recoveryDeadline): P
 }
 
 function tablesOf({ ledger, rewrites }: Stage, withArchived: boolean): Check {
-  return checkOf([...ledger.expected(withArchived), ...rewrites.expected()]);
+  return checkOf([...ledger.expected(withArchived), ...rewrites.expected(), constantSum]);
 }
 
 async function judgeLedgers({ cluster }: Stage, check: Check, deadline: number): Promise<Finding[]> {
@@ -61,6 +65,23 @@ async function judgeLedger(ledger: Check, server: FaultServer): Promise<Finding[
   const contents = await eventually(`the tables of ${server.name}`, read, () => true, recoveryDeadline);
   const wrong = ledger.wrongIn(contents).map((sentence) => `${server.name} ${sentence}`);
   return findings('differing', wrong);
+}
+
+/** What primaries told the clients of this round is linearizable, but for the stale answers that the guarantees allow. */
+export async function judgeHistory({ retries }: Stage, round: Round, totals: Totals): Promise<Finding[]> {
+  await retries.readAll();
+  const { history } = retries;
+  totals.operations += history.length;
+  totals.unanswered += history.filter(({ answer }) => answer === undefined).length;
+  totals.conflicts += history.filter(({ kind, answer }) => kind !== 'read' && answer?.result === 0).length;
+  return checkHistory(history, staleLimit(round));
+}
+
+/** What the servers have shown of the constant sum since the last call. */
+export function judgeSums({ sum }: Stage, totals: Totals): Finding[] {
+  const { answered, wrong } = sum.takeReadings();
+  totals.sums += answered;
+  return findings('inconsistent', wrong);
 }
 
 /** The subscription has every row once, and sessions with tables of their own are served. It takes some seconds after a failover. */

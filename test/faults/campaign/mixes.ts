@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import { atOnce } from '../bulk/schedule.js';
 import { losses } from '../verbs/losses.js';
 import { processNames } from '../verbs/processes.js';
-import type { Act, Burst, Cut, Mix, OccasionName, Round, SideLoadName, Step } from './schedule.js';
+import type { Act, Blow, Burst, Cut, Mix, OccasionName, Round, SideLoadName, Step } from './schedule.js';
 
-export const mixes: readonly Mix[] = ['all', 'failovers', 'power', 'old-age', 'hosts', 'taken-back'];
+export const mixes: readonly Mix[] = ['all', 'failovers', 'power', 'old-age', 'hosts', 'taken-back', 'volleys'];
 
 export const sideLoads: readonly SideLoadName[] = [
   'bulk writes',
@@ -17,7 +17,7 @@ export const sideLoads: readonly SideLoadName[] = [
   'Raft entries',
 ];
 
-type Faults = Pick<Round, 'victims' | 'steps' | 'loss' | 'split' | 'all' | 'cut' | 'strikes' | 'takeBack'>;
+type Faults = Pick<Round, 'victims' | 'steps' | 'loss' | 'split' | 'all' | 'cut' | 'strikes' | 'takeBack' | 'volley'>;
 
 const noFaults: Faults = {
   victims: [],
@@ -28,6 +28,7 @@ const noFaults: Faults = {
   cut: undefined,
   strikes: [],
   takeBack: false,
+  volley: [],
 };
 
 /** Beside a commit that is taken back: more WAL would make the standby write its pages before it has read them. */
@@ -74,6 +75,8 @@ function faultsOf(mix: Exclude<Mix, 'old-age'>, nodes: number, number: number): 
   const withPairs = nodes >= 5 ? 1 : 0;
   switch (mix) {
     case 'all':
+      // in turn, so that a short campaign has some too
+      if (number % 5 === 3) return faultsOf('volleys', nodes, number);
       return weighted(
         [8, someSteps(nodes)],
         [2 * withOthers, lossy(nodes)],
@@ -84,6 +87,8 @@ function faultsOf(mix: Exclude<Mix, 'old-age'>, nodes: number, number: number): 
         [8 * withPairs, split(nodes)],
         [3 * withPairs, takeBack(nodes)],
       );
+    case 'volleys':
+      return weighted([1, volley(nodes)]);
     case 'taken-back':
       return weighted([1, takeBack(nodes)]);
     case 'failovers':
@@ -205,6 +210,14 @@ function split(nodes: number): fc.Arbitrary<Partial<Faults>> {
 function takeBack(nodes: number): fc.Arbitrary<Partial<Faults>> {
   const victims = order(nodes).map((all) => [0, ...all.filter((position) => position !== 0)].slice(0, 2));
   return fc.record({ victims, takeBack: fc.constant(true) });
+}
+
+function volley(nodes: number): fc.Arbitrary<Partial<Faults>> {
+  const blow = (verb: Blow['verb'], lasts: fc.Arbitrary<number>): fc.Arbitrary<Blow> =>
+    fc.record({ verb: fc.constant(verb), megabytes: upTo(48), lasts });
+  const withOthers = [blow('switchover', fc.constant(0)), blow('cut', fc.integer({ min: failover, max: longest }))];
+  const blows = fc.oneof(blow('kill', upTo(1_000)), ...(nodes > 1 ? withOthers : []));
+  return fc.record({ volley: fc.array(blows, { minLength: 2, maxLength: 3 }) });
 }
 
 /** One fault that ends the primary's term, and lasts no longer than that needs. */

@@ -25,8 +25,9 @@ import { burst } from './ageing.js';
 import type { Outage } from './alarms.js';
 import type { Ledger } from './ledger.js';
 import { occasionOf } from './occasions.js';
-import type { Act, Cut, OccasionName, Round, Step } from './schedule.js';
+import type { Act, Blow, Cut, OccasionName, Round, Step } from './schedule.js';
 import { takeBackCommit } from './take-back.js';
+import { playVolley } from './volley.js';
 
 export interface Outcome {
   readonly what: string;
@@ -146,6 +147,9 @@ async function breakAndHeal(round: Round, ordered: readonly FaultServer[], setti
     await together(others.map(run));
     if (round.cut !== undefined) await cutPower(round.cut);
     if (round.takeBack) await takeBack();
+    if (round.volley.length > 0) {
+      await playVolley(cluster, round.volley, async (fault, server, lasts) => run({ fault, server, at: 0, lasts }));
+    }
     if (round.strikes.length > 0) await (await strikeAll(cluster, round.strikes, { signal, report: tell })).started;
   };
   await together([...machine.map(run), servers()]);
@@ -172,10 +176,20 @@ function possible(round: Round, { partitions, disks }: Abilities): Round {
     .map((step): Step => {
       return partitions || !losePackets.includes(step.act.verb) ? step : { ...step, act: { verb: 'disconnect' } };
     });
+  const volley = round.volley.map((blow): Blow =>
+    partitions || blow.verb !== 'cut' ? blow : { ...blow, verb: 'kill' },
+  );
   const { cut, split } = round;
   // a rewind is brought about by a partition
   const power = cut === undefined || (disks && partitions) ? {} : ({ cut: undefined, all: 'kill' } as const);
-  return { ...round, steps, split: partitions ? split : undefined, takeBack: partitions && round.takeBack, ...power };
+  return {
+    ...round,
+    steps,
+    volley,
+    split: partitions ? split : undefined,
+    takeBack: partitions && round.takeBack,
+    ...power,
+  };
 }
 
 interface Plan {

@@ -41,9 +41,9 @@ export type OccasionName = 'a clone' | 'a rewind' | 'a roll' | 'a removal' | 'an
 /**
  * Which faults are drawn: every kind, mostly those that depose the primary, power cuts alone, or the last two in turn. With `hosts`
  * the servers are on test hosts, and most faults are of their network and their power. `taken-back` has only the rounds
- * of that name, which need five servers.
+ * of that name, which need five servers, and `volleys` only volleys.
  */
-export type Mix = 'all' | 'failovers' | 'power' | 'old-age' | 'hosts' | 'taken-back';
+export type Mix = 'all' | 'failovers' | 'power' | 'old-age' | 'hosts' | 'taken-back' | 'volleys';
 
 /** What is written before the faults of a round. */
 export interface Burst {
@@ -58,6 +58,14 @@ export interface Burst {
 export interface Cut extends Timed {
   /** An operation on the server at position `subject`; `at` counts from its begin. */
   readonly aim: { readonly during: OccasionName; readonly subject: number } | undefined;
+}
+
+/** One fault of a volley. A cut loses the primary's packets to the other servers, and its clients still reach it. */
+export interface Blow {
+  readonly verb: 'switchover' | 'kill' | 'cut';
+  /** Of WAL that is written before it. */
+  readonly megabytes: number;
+  readonly lasts: number;
 }
 
 export interface Round {
@@ -86,6 +94,8 @@ export interface Round {
   readonly strikes: readonly Strike[];
   /** Instead of steps, the victims are the primary and a standby that shows a commit which is then taken back. */
   readonly takeBack: boolean;
+  /** Instead of steps, one primary after the other is deposed. */
+  readonly volley: readonly Blow[];
 }
 
 export interface Schedule {
@@ -127,10 +137,14 @@ export function describeRound(round: Round): string {
     parts.push(`power cut of ${victims.length === nodes ? 'all' : everyVictim} ${when(cut)}${aim}`);
   }
   if (round.takeBack) parts.push(`a commit that ${victim(1)} shows is taken back`);
-  parts.push(...strikes.map(describeStrike));
+  parts.push(...strikes.map(describeStrike), ...round.volley.map(describeBlow));
   if (saturated > 0) parts.push(`all cores saturated for ${saturated} ms`);
   const beside = loads.length === 0 ? '' : `, beside ${loads.join(', ')}`;
   return `round ${number}, ${nodes} ${nodes === 1 ? 'server' : 'servers'}${beside}: ${parts.join('; ')}`;
+}
+
+function describeBlow({ verb, megabytes, lasts }: Blow): string {
+  return `${verb} of the primary after ${megabytes} MB${lasts > 0 ? ` for ${lasts} ms` : ''}`;
 }
 
 function who(position: number): string {

@@ -9,10 +9,12 @@ import { Store } from '../store.js';
 import { canPartition } from '../verbs/network.js';
 import { unhurried, whole } from '../verify.js';
 import { age, smallLimits } from './ageing.js';
+import { ConstantSum } from './constant-sum.js';
 import { Consumer } from './consumer.js';
 import { Ledger } from './ledger.js';
 import { onPrimary } from './on-primary.js';
 import { Publisher } from './publisher.js';
+import { Retries } from './retries.js';
 import { Rewrites } from './rewrites.js';
 import type { Abilities, PowerCut } from './round.js';
 import { prepareSideLoads } from './side-loads.js';
@@ -34,6 +36,8 @@ export interface Stage {
   readonly cluster: FaultCluster;
   readonly ledger: Ledger;
   readonly rewrites: Rewrites;
+  readonly retries: Retries;
+  readonly sum: ConstantSum;
   readonly publisher: Publisher;
   readonly consumer: Consumer | undefined;
   readonly store: Store | undefined;
@@ -72,6 +76,7 @@ export async function openStage(options: StageOptions): Promise<Stage> {
   const cluster = await form(options);
   let ledger: Ledger | undefined;
   let publisher: Publisher | undefined;
+  let sum: ConstantSum | undefined;
   let consumer: Consumer | undefined;
   try {
     await whole(cluster, formDeadline);
@@ -80,15 +85,17 @@ export async function openStage(options: StageOptions): Promise<Stage> {
     const store = backups ? await Store.open(cluster) : undefined;
     ledger = await Ledger.open(cluster);
     const rewrites = await Rewrites.open(cluster);
+    const retries = await Retries.open(cluster);
+    sum = await ConstantSum.open(cluster);
     const young = await ageOf(cluster, ledger);
     await age(cluster, ledger);
     consumer = slot ? await Consumer.open(cluster) : undefined;
     await whole(cluster, formDeadline);
     const able = { partitions: await canPartition(cluster.servers[0] as FaultServer), disks };
-    const clients = { ledger, rewrites, publisher, consumer, load: await beginLoad(cluster) };
+    const clients = { ledger, rewrites, retries, sum, publisher, consumer, load: await beginLoad(cluster) };
     return { cluster, ...clients, store, able, cuts: [], logsRead, age: young };
   } catch (error) {
-    await Promise.allSettled([ledger?.end(), consumer?.end(), publisher?.remove(), failed(cluster)]);
+    await Promise.allSettled([ledger?.end(), sum?.end(), consumer?.end(), publisher?.remove(), failed(cluster)]);
     await remove(cluster);
     throw error;
   }
@@ -130,8 +137,8 @@ export async function countAge(stage: Stage, totals: Totals): Promise<void> {
 }
 
 export async function closeStage(stage: Stage, totals: Totals): Promise<void> {
-  const { cluster, load, ledger, publisher, consumer } = stage;
-  await Promise.all([load.end(), ledger.end(), consumer?.end(), publisher.remove()]).finally(async () => {
+  const { cluster, load, ledger, sum, publisher, consumer } = stage;
+  await Promise.all([load.end(), ledger.end(), sum.end(), consumer?.end(), publisher.remove()]).finally(async () => {
     totals.acknowledged += load.acknowledged;
     await remove(cluster);
   });

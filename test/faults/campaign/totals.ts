@@ -8,6 +8,12 @@ const kinds = {
   differing: 'differing',
   /** Acknowledged by a primary that had a successor. */
   stale: 'stale',
+  /** No order of the clients' statements explains what primaries answered. */
+  untrue: 'untrue',
+  /** The checker's time ran out. */
+  unjudged: 'unjudged',
+  /** A server showed a state that never existed. */
+  inconsistent: 'inconsistent',
   stuck: 'stuck',
   /** A session ended though nothing was broken. */
   broken: 'broken sessions',
@@ -54,6 +60,15 @@ export class Totals {
   archiveGaps = 0;
   /** Answered ones, during the rounds' faults. */
   standbyReads = 0;
+  /** Statements of the clients that retry, all given to the checker. */
+  operations = 0;
+  /** Writes among them. */
+  unanswered = 0;
+  /** Writes among them that met a conflict, or no row. */
+  conflicts = 0;
+  cancels = 0;
+  /** Answered reads of the constant sum. */
+  sums = 0;
   /** Acknowledged index builds and rewrites of a table. */
   rewrites = 0;
   /** Commits that a standby had shown before a failover took them back. */
@@ -87,6 +102,7 @@ export class Totals {
       `${this.clusters} clusters, ${this.rounds} rounds, ${this.faults} faults, ${this.progress} (${cuts.join(', ')})`,
       `${this.acknowledged} acknowledged rows, ${this.transfers} transfers, ${this.recycled} recycled segments, ${this.snapshots} Raft snapshots`,
       `${this.standbyReads} reads on standbys, ${this.takenBack} commits taken back after a read, ${this.rewrites} index builds and rewrites`,
+      `${this.operations} operations checked (${this.unanswered} unanswered, ${this.conflicts} conflicts), ${this.cancels} cancels, ${this.sums} reads of the constant sum`,
       ...(this.streamed + this.lostSlots === 0
         ? []
         : [`${this.streamed} rows through the slot, ${this.lostSlots} named losses of it`]),

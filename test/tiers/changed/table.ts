@@ -127,6 +127,7 @@ export const table: readonly Row[] = [
     tests: [...quick, ...launching],
   },
 
+  { paths: ['test/faults/campaign/checker/*'], checks: ['gofmt', 'go vet'], tests: inside('faults', 'aged history') },
   // Any other file of test/ that is no module also counts as a change of the modules in its folder.
   { paths: ['test/extension/core/*.h'], checks: ['clang-format'], tests: inside('extension', 'net schedules') },
   { paths: ['test/*.c', 'test/*.h'], checks: ['clang-format'] },

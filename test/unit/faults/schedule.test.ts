@@ -16,10 +16,12 @@ describe('the rounds of a fault campaign', () => {
   });
 
   it('break a minority, or all servers, unless they cut the power', () => {
-    for (const { nodes, victims, steps, loss, split, all, cut, strikes, takeBack } of [1, 2, 3, 4].flatMap(rounds)) {
+    for (const { nodes, victims, steps, loss, split, all, cut, strikes, takeBack, volley } of [1, 2, 3, 4].flatMap(
+      rounds,
+    )) {
       expect(new Set(victims).size).toBe(victims.length);
       expect(Math.max(-1, ...victims)).toBeLessThan(nodes);
-      if (strikes.length > 0) {
+      if (strikes.length + volley.length > 0) {
         expect([...victims, ...steps]).toEqual([]);
         continue;
       }
@@ -123,6 +125,13 @@ describe('the rounds of a fault campaign', () => {
       expect(victims.join()).toMatch(/^0,[1-4]$/);
       expect({ steps, loads, lag }).toEqual({ steps: [], loads: [] });
     }
+  });
+
+  it('depose primaries in volleys of switchovers, kills and cuts, and only kill a single server', () => {
+    const verbs = (servers: number) =>
+      new Set(roundsOn(servers, 'all', 100).flatMap(({ volley }) => volley.map(({ verb }) => verb)));
+    expect([verbs(1), verbs(3)]).toEqual([new Set(['kill']), new Set(['switchover', 'kill', 'cut'])]);
+    for (const { volley } of roundsOn(3, 'volleys', 50)) expect(volley.length).toBeGreaterThan(1);
   });
 
   it('read as a line each', () => {

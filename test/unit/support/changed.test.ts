@@ -59,7 +59,7 @@ describe('the table of paths', () => {
     ['types', /\.(ts|mjs)$/],
     ['clang-format', /\.[ch]$/],
     ['shellcheck', /\.sh$/],
-    ['gofmt', /^provider\/.*\.go$/],
+    ['gofmt', /^(provider|test\/faults)\/.*\.go$/],
   ] as const)('runs %s for every file of its kind', (check, kind) => {
     const lacking = files.filter((file) => {
       const row = rowOf(file);
