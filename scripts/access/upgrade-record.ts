@@ -20,6 +20,8 @@ const index = z.object({ database: z.string(), oid: z.number(), name: z.string()
 
 const schema = z.object({
   version: z.int(),
+  /** The system identifier before the upgrade. @default - not recorded, as by 0.2.0 */
+  formerSystem: z.string().optional(),
   left: z.array(z.enum(upgradeTasks)).readonly(),
   /** Those of pgraft_get_config(), which were in the old Raft log. */
   settings: z.record(z.string(), z.string()),

@@ -85,7 +85,11 @@ export function archivesPath(prefix: string): string {
 
 /** All archives, oldest first. @throws UserError when the file is damaged */
 export function readArchives(prefix: string): readonly Archive[] {
-  const path = archivesPath(prefix);
+  return readArchiveFile(archivesPath(prefix));
+}
+
+/** For any file in the form of backups.json. @throws UserError when it is damaged */
+export function readArchiveFile(path: string): readonly Archive[] {
   const written = readTextFile(path);
   if (written === undefined) return [];
   try {

@@ -49,6 +49,11 @@ export function readInfoAndVersion(json: string): Backups & { version: number | 
   return { ...backupsOf(stanzas), version: stanzas[0]?.db.at(-1)?.version };
 }
 
+/** That of the archive's database; undefined for an empty archive. JSON.parse() would round its 64 bits. */
+export function readSystemIdentifier(json: string): string | undefined {
+  return [...json.matchAll(/"system-id":\s*(\d+)/g)].at(-1)?.[1];
+}
+
 function backupsOf([stanza]: z.infer<typeof info>): Backups {
   if (stanza === undefined) return { made: [], underWay: undefined };
   const { held, size, 'size-cplt': copied } = stanza.status.lock.backup;

@@ -118,6 +118,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   zones: { long: ['hosts/zones'] },
   sites: { long: [...inside('cluster/sites', 'delayed failovers interrupted'), 'hosts/promotion'] },
   'site-faults': { long: inside('cluster/sites', 'changed-source second-faults undo') },
+  'last-copy': { long: ['cluster/sites/last-copy'] },
   'site-moves': { long: ['cluster/sites/move'] },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },

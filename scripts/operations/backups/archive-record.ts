@@ -17,6 +17,7 @@ import { disputedArchives, mergeArchives } from '../../state/merge-archives.js';
 import { isUnanswered } from '../../access/docker-errors.js';
 import { answeringObjects, type Docker } from '../../access/docker.js';
 import { readServerRecords, RecordsUnansweredError, updateServerRecord } from '../../access/server-records.js';
+import { saveFollowedKeys } from './followed-keys.js';
 
 const record = { name: 'archives', schema: archiveList };
 const deadline = 60_000;
@@ -54,7 +55,7 @@ export async function askArchives({ prefix, docker, containers }: Servers): Prom
 }
 
 /**
- * Brings backups.json up to date, as far as the servers answer. It changes no server.
+ * Brings backups.json and the keys of followed archives up to date, as far as the servers answer. It changes no server.
  *
  * @returns also why the record could not be read; older archives may be missing then
  */
@@ -67,6 +68,7 @@ export async function pullArchives(
   ]);
   const isRead = !(records instanceof RecordsUnansweredError);
   cache(servers.prefix, isRead ? records.get(record) : undefined, usage);
+  if (isRead) saveFollowedKeys(servers.prefix, records);
   return { silent: usage.silent, ...(!isRead && { unanswered: records }) };
 }
 

@@ -33,6 +33,8 @@ export interface RestoreDataOptions {
   readonly end: AbortSignal;
 }
 
+type ListOptions = Pick<RestoreDataOptions, 'archive' | 'prefix' | 'server' | 'end'>;
+
 export interface RestoredData {
   readonly bytes: number;
   /** Time of the last replayed commit, in PostgreSQL's format; empty when no commit followed the backup. */
@@ -123,14 +125,12 @@ function warningsOf(values: ReadonlyMap<string, string>): string[] {
 }
 
 /** Lists an archive's backups without a running cluster. @throws UserError when it cannot be read; InterruptedError */
-export async function listArchive({
-  archive,
-  prefix,
-  server,
-  end,
-}: Pick<RestoreDataOptions, 'archive' | 'prefix' | 'server' | 'end'>): Promise<
-  Backups & { readonly version?: number | undefined }
-> {
+export async function listArchive(options: ListOptions): Promise<Backups & { readonly version?: number | undefined }> {
+  return readInfoAndVersion(await askArchiveInfo(options));
+}
+
+/** The JSON of `pgbackrest info`. @throws UserError when the archive cannot be read; InterruptedError */
+export async function askArchiveInfo({ archive, prefix, server, end }: ListOptions): Promise<string> {
   const output: string[] = [];
   const docker = await answeringEngines(openDocker());
   const { engine, ...store } = await wayToStore(archive, { prefix, docker, access: 'ro' });
@@ -142,7 +142,7 @@ export async function listArchive({
       end,
     },
   );
-  return readInfoAndVersion(output.join('\n'));
+  return output.join('\n');
 }
 
 export function restoredText({ bytes, lastCommit, slots }: RestoredData): string {

@@ -48,7 +48,7 @@ export async function selectArchive(cluster: Cluster, options: SelectOptions): P
   const warn = (error: unknown): StoreContent => {
     if (!isOfStore(error)) throw error;
     report.note(`warning: later archives may be overlooked: ${error.message}`);
-    return { archives: [], sealed: [], demoted: new Map() };
+    return { archives: [], sealed: [], demoted: new Map(), upgrades: [] };
   };
   const own = await read(guess).catch((error: unknown) => {
     // only the store knows whether a lost cluster was demoted

@@ -1,6 +1,6 @@
 /**
- * The files beside the archives in a backup store: sealed keys, which archive continues which, and demotions. The scripts
- * use the functions of pgraft-node, and get the store's keys by standard input.
+ * The files beside the archives in a backup store: sealed keys, which archive continues which, demotions and upgrades.
+ * The scripts use the functions of pgraft-node, and get the store's keys by standard input.
  */
 import type { Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
@@ -15,6 +15,12 @@ export type Store = Pick<Archive, 's3'>;
 
 type Reader = Pick<LocateOptions, 'server' | 'end'>;
 
+/** The system identifiers before and after a major upgrade. */
+export interface Upgrade {
+  readonly from: string;
+  readonly to: string;
+}
+
 export interface StoreContent {
   /** Those of the cluster that have WAL, or a record of what they continue. */
   readonly archives: readonly LineArchive[];
@@ -22,6 +28,7 @@ export interface StoreContent {
   readonly sealed: readonly { readonly name: string; readonly text: string }[];
   /** For each archive whose cluster is demoted, the one that took over. */
   readonly demoted: ReadonlyMap<string, string>;
+  readonly upgrades: readonly Upgrade[];
 }
 
 /** Needs no archive's key. @throws UserError; InterruptedError */
@@ -68,7 +75,7 @@ const putting = `
 
 const listing = String.raw`
   expect_store "$work/store"
-  names="$(in_store repo-ls --filter="^$1-[0-9]{8}-[0-9]{6}(\.json|\.demoted|\.[0-9a-f]+\.age)?$")"
+  names="$(in_store repo-ls --filter="^$1-[0-9]{8}-[0-9]{6}(\.json|\.demoted|\.upgraded|\.[0-9a-f]+\.age)?$")"
   for name in $names; do
     if [[ "$name" == *.* ]]; then
       value="$(in_store repo-get "$name" | base64 -w 0)"
@@ -117,6 +124,11 @@ async function runInServer(
   throw new UserError(`${container}: ${problem.replace(/^.*pgraft-node: /, '')}`);
 }
 
+/** For putBeside(): what tells a standby cluster that upgraded data continues its own. */
+export function upgradeFile({ name }: Archive, { from, to }: Upgrade): Map<string, string> {
+  return new Map([[`${name}.upgraded`, `${from} ${to}\n`]]);
+}
+
 /** For putBeside(): the mark that keeps a restore from reviving a demoted cluster. Without a target it is lifted. */
 export function demotionFile({ name }: Archive, target: string | undefined): Map<string, string> {
   return new Map([[`${name}.demoted`, `${target ?? ''}\n`]]);
@@ -155,17 +167,21 @@ function parseListing(lines: readonly string[]): StoreContent {
   const archives = new Map<string, LineArchive>();
   const sealed: StoreContent['sealed'][number][] = [];
   const demoted = new Map<string, string>();
+  const upgrades: Upgrade[] = [];
   for (const [file = '', value = ''] of lines.map((line) => line.split(' '))) {
     const [name = ''] = file.split('.');
     const text = () => Buffer.from(value, 'base64').toString();
     if (file.endsWith('.age')) sealed.push({ name, text: text() });
     else if (file.endsWith('.demoted')) {
       if (text().trim() !== '') demoted.set(name, text().trim());
+    } else if (file.endsWith('.upgraded')) {
+      const [from = '', to = ''] = text().trim().split(' ');
+      upgrades.push({ from, to });
     } else if (file.endsWith('.json')) archives.set(name, { ...archives.get(name), name, continues: linkIn(text()) });
     else if (value !== '')
       archives.set(name, { ...archives.get(name), name, lastSegment: /([0-9A-F]{24})-/.exec(value)?.[1] });
   }
-  return { archives: [...archives.values()], sealed, demoted };
+  return { archives: [...archives.values()], sealed, demoted, upgrades };
 }
 
 /** A damaged record counts as a new line, so that the user chooses. */

@@ -1,19 +1,22 @@
 /** The command `follow`: gives a cluster the newest archive of its source, and restores it if that is another. */
 import { randomUUID } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
+import { askState, type NodeState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
 import { readProtection } from '../../access/protection.js';
 import { readServerRecords } from '../../access/server-records.js';
-import { siteRecord, writeSite, type Promotion, type Site } from '../../access/site.js';
+import { siteRecord, writeSite, type Following, type Promotion, type Site } from '../../access/site.js';
 import type { ClusterView } from '../../access/view.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { closeArchives, existedAt } from '../../state/archives.js';
 import { changeArchives } from '../backups/archive-record.js';
+import { followedKeysPath, keepFollowedKey, saveFollowedKeys } from '../backups/followed-keys.js';
 import { declarationRecord } from '../reconcile/declaration.js';
 import { reconcileAll } from '../reconcile/reconcile.js';
 import { followSource } from './followers.js';
 import { renewCredentials } from './inherit-secrets.js';
+import { whyOtherSystem } from './other-system.js';
 import { movedError } from './rules.js';
 import { findSourceArchive, isStandby, type Standby } from './source-archive.js';
 
@@ -24,6 +27,9 @@ export interface FollowRequest {
   /** @default - the last of its line */
   readonly archive?: string | undefined;
 }
+
+/** Milliseconds. */
+const stateDeadline = 60_000;
 
 /** The command would give up commits that no other cluster has. */
 export class DangerousError extends UserError {}
@@ -38,16 +44,17 @@ export async function follow(live: Live, request: FollowRequest, report: Report)
   const { cluster, catalog, version: storedBy } = applied;
   const { following } = site;
   const source = cluster.standbyOf.cluster;
+  saveFollowedKeys(prefix, records);
   expectChangeable(cluster, site, request);
-  const allow = async (why: string) =>
-    expectAllowed(cluster, { why, isFollowing: following !== undefined }, request, live);
+  const allow = async (why: string) => expectAllowed(cluster, { why, following }, request, live);
   const promotedAt = site.demotion?.target === source ? site.demotion.promotedAt : undefined;
   if (following === undefined && promotedAt === undefined)
     await allow('which has not taken over from it by a planned promotion');
   const present = following?.source === source ? following.archive : undefined;
-  const { archive, demotedFor, stored } = await report.step(`the archive of cluster ${source} can be read`, async () =>
+  const found = await report.step(`the archive of cluster ${source} can be read`, async () =>
     findSourceArchive(cluster, { present, name: request.archive }),
   );
+  const { archive, demotedFor, stored } = found;
   if (demotedFor !== undefined && (demotedFor !== prefix || following === undefined))
     throw movedError(source, demotedFor);
   if (promotedAt !== undefined && existedAt(archive.name, new Date(promotedAt)))
@@ -61,6 +68,9 @@ export async function follow(live: Live, request: FollowRequest, report: Report)
         `nothing was changed: ${down.map(({ container }) => container).join(', ')} does not run; ${commandName('status')} tells how to start it`,
       );
   });
+  const otherSystem = whyOtherSystem(await askStates(cluster, live), found, present?.name);
+  if (otherSystem !== undefined) await allow(otherSystem);
+  if (following !== undefined) await keepFollowedKey(prefix, docker, following);
   const isSameCopy = !request.again && present?.name === archive.name;
   const next = { source, archive, copy: (isSameCopy ? following?.copy : undefined) ?? randomUUID() };
   await writeSite(prefix, docker, { following: next, promotion: following && unaccepted(site.promotion) });
@@ -86,6 +96,19 @@ function expectChangeable(
     );
 }
 
+/** @throws UserError if a server does not answer, because it may have the last copy */
+async function askStates({ nodes }: Standby, { docker }: Live): Promise<NodeState[]> {
+  return Promise.all(
+    nodes.map(async ({ container }) => {
+      const answer = await askState(docker, container, stateDeadline);
+      if (answer.asked) return answer.state;
+      throw new UserError(
+        `nothing was changed: it is not known what data ${container} has (${answer.problem}); run this again when it answers`,
+      );
+    }),
+  );
+}
+
 /** Without a donor no server was writable, and the source may still be demoted for it. */
 function unaccepted(promotion: Promotion | undefined): Promotion | undefined {
   return promotion?.stage === 'accepted' ? { id: promotion.id, source: promotion.source, stage: 'asked' } : promotion;
@@ -94,16 +117,21 @@ function unaccepted(promotion: Promotion | undefined): Promotion | undefined {
 /** @param why says of the source why it may lack commits @throws DangerousError */
 async function expectAllowed(
   cluster: Standby,
-  { why, isFollowing }: { readonly why: string; readonly isFollowing: boolean },
+  { why, following }: { readonly why: string; readonly following: Following | undefined },
   request: FollowRequest,
   live: Live,
 ): Promise<void> {
   const { prefix, standbyOf, protectData } = cluster;
   const danger =
     `Dangerous: this replaces all data of cluster ${prefix} with that of cluster ${standbyOf.cluster}, ${why}. ` +
-    `Cluster ${prefix} ${isFollowing ? '' : 'may still accept writes, and '}may hold commits that the copy lacks`;
+    `Cluster ${prefix} ${following === undefined ? 'may still accept writes, and ' : ''}may hold commits that the copy lacks`;
+  const keeping =
+    following === undefined
+      ? ''
+      : `\nIf cluster ${following.source} has lost its data, ${commandName('promote', '--force', '--allow-partial')} goes on with the data here. ` +
+        `The key of archive ${following.archive.name} is in ${followedKeysPath(prefix, following.source)}`;
   if (protectData || (await readProtection(prefix, live.docker)).held.length > 0)
-    throw new DangerousError(`${danger}. protectData refuses that; deploy it as false first`);
+    throw new DangerousError(`${danger}. protectData refuses that; deploy it as false first${keeping}`);
   if (!request.allowDangerous)
-    throw new DangerousError(`${danger}. Save those, then run ${commandName('follow', '--allow-dangerous')}`);
+    throw new DangerousError(`${danger}. Save those, then run ${commandName('follow', '--allow-dangerous')}${keeping}`);
 }

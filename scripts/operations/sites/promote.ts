@@ -16,6 +16,7 @@ import { closeArchives } from '../../state/archives.js';
 import { momentText } from '../../status/backup-lines.js';
 import { changeArchives } from '../backups/archive-record.js';
 import { awaitFirstBackup } from '../backups/first-backup.js';
+import { keepFollowedKey } from '../backups/followed-keys.js';
 import { configurePoolers } from '../clients/companions.js';
 import { declarationRecord, type AppliedDeclaration } from '../reconcile/declaration.js';
 import { reconcileAll, reconcileBeforeDeploy } from '../reconcile/reconcile.js';
@@ -123,6 +124,7 @@ async function takeOver(begun: Promotion, parts: TakeOver, live: Live, report: R
   await changeArchives({ prefix, docker }, () => {
     closeArchives(prefix);
   });
+  await keepFollowedKey(prefix, docker, following);
   const latecomers = applied.cluster.nodes.map(({ id }) => id).filter((id) => !donor.founders.includes(id));
   const done = { ...begun, donor, latecomers, stage: 'done' } as const;
   await writeSite(prefix, docker, { promotion: done });

@@ -10,9 +10,11 @@ import { givePrivateKey, readPrivateKeys } from '../../state/age-keys.js';
 import { archivesPath, readArchives, storeOf, type Archive } from '../../state/archives.js';
 import { endsOf } from '../../state/lineage.js';
 import { unseal } from '../../state/sealed-keys.js';
+import { readInfoAndVersion, readSystemIdentifier } from '../../status/backups.js';
+import { readFollowedKeys } from '../backups/followed-keys.js';
 import { storeText } from '../backups/locate-archive.js';
-import { listArchive } from '../backups/restore-data.js';
-import { openStores, type StoreContent } from '../backups/store-files.js';
+import { askArchiveInfo } from '../backups/restore-data.js';
+import { openStores, type StoreContent, type Upgrade } from '../backups/store-files.js';
 
 export type Standby = HookCluster & { readonly standbyOf: StandbySettings };
 
@@ -33,6 +35,10 @@ export interface SourceArchive {
   readonly demotedFor: string | undefined;
   /** The names of all archives of the source in that store. */
   readonly stored: readonly string[];
+  /** The system identifier of its database. */
+  readonly system: string;
+  /** Those of the source that the store records. */
+  readonly upgrades: readonly Upgrade[];
 }
 
 /** The image must be built. @throws UserError when there is none, its key is not known, or the cluster cannot read it */
@@ -45,7 +51,10 @@ export async function findSourceArchive(cluster: Standby, { present, name }: Cho
   const content = await openStores(source, reader, prefix)({ s3 });
   const chosen = chooseName(content, { source, name, where: storeText({ s3 }, source) });
   const sealed = content.sealed.filter((one) => one.name === chosen).map(({ text }) => text);
-  const key = known.find((one) => one.name === chosen) ?? (await unseal(sealed, readPrivateKeys()))[0];
+  const key =
+    known.find((one) => one.name === chosen) ??
+    (await unseal(sealed, readPrivateKeys()))[0] ??
+    readFollowedKeys(prefix, source).find((one) => one.name === chosen);
   if (key === undefined)
     throw new UserError(
       `the key of archive ${chosen} is not known here; ${givePrivateKey} of cluster ${source}, or put its backups.json at ` +
@@ -53,8 +62,9 @@ export async function findSourceArchive(cluster: Standby, { present, name }: Cho
     );
   const archive = { name: chosen, encryption: key.encryption, s3 };
   expectLibraries(cluster, key);
-  await expectBackup(cluster, archive);
-  return { archive, demotedFor: content.demoted.get(chosen), stored: content.archives.map((one) => one.name) };
+  const system = await expectBackup(cluster, archive);
+  const stored = content.archives.map((one) => one.name);
+  return { archive, demotedFor: content.demoted.get(chosen), stored, system, upgrades: content.upgrades };
 }
 
 /** The source is demoted for this cluster, which may have been promoted before it lost its volumes. @throws UserError */
@@ -112,15 +122,19 @@ function expectLibraries({ server, standbyOf }: Standby, { source }: Pick<Archiv
     );
 }
 
-async function expectBackup({ prefix, server, standbyOf }: Standby, archive: Archive): Promise<void> {
+/** @returns the archive's system identifier */
+async function expectBackup({ prefix, server, standbyOf }: Standby, archive: Archive): Promise<string> {
   const declared = versionOfImage(server.image);
-  const { made, version = declared } = await listArchive({ archive, prefix, server, end: noCancellation.end });
+  const info = await askArchiveInfo({ archive, prefix, server, end: noCancellation.end });
+  const { made, version = declared } = readInfoAndVersion(info);
+  const system = readSystemIdentifier(info);
   if (version !== declared)
     throw new UserError(
       `archive ${archive.name} is of PostgreSQL ${version}, and this cluster has ${declared}; set postgresVersion to ${version}, and deploy`,
     );
-  if (made.length === 0)
+  if (made.length === 0 || system === undefined)
     throw new UserError(
       `archive ${archive.name} has no backup yet; run ${commandName('backup')} for cluster ${standbyOf.cluster}, then run this again`,
     );
+  return system;
 }

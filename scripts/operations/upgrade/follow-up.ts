@@ -19,6 +19,7 @@ import { storePasswords } from '../backups/stored-passwords.js';
 import { settle } from '../deploy/settle.js';
 import { awaitSlotCopies } from '../leader/await-slots.js';
 import { listDatabases, listStaleIndexes, rebuildIndexes } from './indexes.js';
+import { linkSystems } from './link-systems.js';
 import { expectVerified } from './verified.js';
 
 interface FollowUp {
@@ -97,12 +98,13 @@ async function slots({ live, report }: FollowUp): Promise<void> {
     });
 }
 
-async function backup({ cluster, live, report }: FollowUp): Promise<void> {
+async function backup({ cluster, live, report, record }: FollowUp): Promise<void> {
   if (cluster.backup === undefined) return;
   await sendBackupSettings(cluster, { docker: live.docker, report });
   await storePasswords(cluster.prefix, live.docker, report);
   if ((await readBackupsOf(live, await backupServer(live))).made.length === 0)
     await makeBackup(live, { full: true, report });
+  if (record.formerSystem !== undefined) await linkSystems(record.formerSystem, live);
 }
 
 /** PgBouncer tells new clients the server_version of its first connection, until a RECONNECT. */

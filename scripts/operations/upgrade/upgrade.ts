@@ -17,6 +17,7 @@ import type { Run } from '../reconcile/step.js';
 import { expectUpgradable } from './check.js';
 import { convertCluster } from './convert.js';
 import { extensionPath, followUp } from './follow-up.js';
+import { askSystemIdentifier } from './link-systems.js';
 import { expectVerified } from './verified.js';
 
 /** Only a deploy begins an upgrade, since only that is reviewed. `start` does what is left of one. */
@@ -59,7 +60,8 @@ export async function beginPause(cluster: HookCluster, version: number, live: Li
     { searchPath: extensionPath },
   );
   const settings = Object.fromEntries(rows.map(({ key, value }) => [key, value]));
-  await writeServerRecord(cluster.prefix, live.docker, upgradeRecord, { version, left: upgradeTasks, settings });
+  const record = { version, formerSystem: await askSystemIdentifier(live), left: upgradeTasks, settings };
+  await writeServerRecord(cluster.prefix, live.docker, upgradeRecord, record);
   // the pause archives the rest
   if (cluster.backup !== undefined) await archiveNow(live, report);
   await convertCluster(cluster, live, report);

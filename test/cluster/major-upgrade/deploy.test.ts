@@ -41,7 +41,7 @@ const schema = `
 
 let project: ClusterProject;
 let urls: { write: string; read: string; session: string };
-let before: { raftKey: string; archive: string; rows: number };
+let before: { raftKey: string; archive: string; system: string; rows: number };
 
 async function must(script: string, ...args: string[]): Promise<string> {
   const { status, stdout, output } = await project.npm(script, ...args);
@@ -50,6 +50,7 @@ async function must(script: string, ...args: string[]): Promise<string> {
 }
 
 const inShop = async (text: string) => project.sqlAtPrimary(text, 'shop');
+const system = async () => inShop('select system_identifier from pg_control_system()');
 const raftKey = async () => docker('exec', project.container('primary'), 'pgraft-node', 'secret', 'raft');
 const archives = () => JSON.parse(readFileSync(project.file('backups.json'), 'utf8')) as { name: string }[];
 
@@ -112,7 +113,7 @@ it('is reviewed with the pause, the indexes and the point of no return', async (
 });
 
 it('upgrades under load, and no client of the pools has an error', async () => {
-  const identity = { raftKey: await raftKey(), archive: archives().at(-1)?.name ?? '' };
+  const identity = { raftKey: await raftKey(), system: await system(), archive: archives().at(-1)?.name ?? '' };
   const writers = new Writers(urls.write, 4, 50);
   const readers = new Writers(urls.read, 2, 50, 'select $1::int');
   // it has errors, and must not keep the slot from being drained
@@ -183,6 +184,11 @@ it('restores the new archive, and the old one as 17', async () => {
   expect(await project.sqlAtPrimary('select count(*) from written', 'of_17')).toBe(
     await inShop("select count(*) from written where version like '17%'"),
   );
+});
+
+it('records both system identifiers in the store, for standby clusters', async () => {
+  const file = `/var/lib/pgbackrest/${archives().at(-1)?.name ?? ''}.upgraded`;
+  expect(await docker('exec', project.container('primary'), 'cat', file)).toBe(`${before.system} ${await system()}`);
 });
 
 it('cannot be taken back', async () => {

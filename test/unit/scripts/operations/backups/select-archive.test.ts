@@ -35,7 +35,7 @@ async function store(archives: readonly LineArchive[], ...sealedNames: string[])
   const sealed = await Promise.all(
     sealedNames.map(async (name) => ({ name, text: await seal(archive(name), recipients) })),
   );
-  read.mockResolvedValue({ archives, sealed, demoted: new Map() });
+  read.mockResolvedValue({ archives, sealed, demoted: new Map(), upgrades: [] });
 }
 
 async function select(options: Partial<SelectOptions> = {}) {
