@@ -92,7 +92,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   },
   upgrade: {
     long: [
-      ...inside('cluster', 'former-program upgrade-aged upgrade-construct upgrade-hints'),
+      ...inside('cluster', 'former-program upgrade-aged upgrade-construct upgrade-hints upgrade-versioned'),
       'extension/node/pg-upgrade',
       'extension/restore/released',
       'faults/mixed-versions',
