@@ -51,7 +51,7 @@ async function rules(context: object) {
 
 beforeAll(async () => {
   project().configure(withWorkers(4));
-  await project().mustStart();
+  await project().mustStart({}, { deadline: 480_000 });
 }, 600_000);
 
 describe('STRATEGY FILE_COPY', () => {

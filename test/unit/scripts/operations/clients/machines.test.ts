@@ -18,7 +18,7 @@ const poolers = [1, 2, 3].flatMap((machine) =>
 
 /** @param answer what a companion prints; it may throw */
 function clusterWith(answer: (container: string, command: string) => string) {
-  const { opened } = fakeLive(3, (text) => (/pg_stat_activity|create schema/.test(text) ? [] : undefined));
+  const { opened } = fakeLive(3, (text) => (/from pg_stat_activity|create schema/.test(text) ? [] : undefined));
   const done: string[] = [];
   const configured = new Map<string, string[]>();
   const live: Live = {
