@@ -10,7 +10,11 @@ import { whole } from '../verify.js';
 import { Client, ended } from './client.js';
 
 const deadline = 120_000;
-const settings = "shared_buffers = '32MB'\nmax_prepared_transactions = '5'\nlog_min_duration_statement = '50ms'";
+const connections = 30;
+const settings = `shared_buffers = '32MB'
+max_connections = '${connections}'
+max_prepared_transactions = '5'
+log_min_duration_statement = '50ms'`;
 const postmaster = '$(head -n1 /var/lib/postgresql/*/main/postmaster.pid)';
 
 let cluster: FaultCluster;
@@ -143,6 +147,34 @@ describe('a commit that no majority has', () => {
     });
     expect([await commit.outcome, await finish.outcome, await retried.outcome]).toEqual([ended, ended, ended]);
   });
+});
+
+it('a session with a temporary table ends without a majority, so it holds up no shutdown', async () => {
+  const leaver = await open();
+  await leaver.must('CREATE TEMPORARY TABLE scratch (id int)');
+  await noStreams.inject();
+  leaver.disconnect();
+  await eventually('its session to end', async () => (await leaver.activity()) === undefined, Boolean, 20_000);
+});
+
+it('a new primary without a majority admits the exporter, and administrators after a flood of logins', async () => {
+  const exporter = { ...superuser, user: 'pgraft_exporter' };
+  await primary.query(`CREATE ROLE ${exporter.user} LOGIN PASSWORD '${exporter.password}'`);
+  await noStreams.inject();
+  primary = await nextPrimary(async () => signalPostmaster('QUIT'));
+  await Client.open(primary, exporter);
+
+  const refusals: unknown[] = [];
+  const logins = Array.from({ length: connections + 5 }, async () =>
+    open().catch((error: unknown) => refusals.push((error as { code?: string }).code)),
+  );
+  const waiting = async () => primary.query("SELECT FROM pg_stat_activity WHERE wait_event = 'PgraftMajority'");
+  const isAll = ({ length }: unknown[]) => length > 0 && length + refusals.length === logins.length;
+  await eventually('each login to wait or be refused', waiting, isAll, 30_000);
+  await Client.open(primary, superuser);
+  await noStreams.heal();
+  await Promise.all(logins);
+  expect(new Set(refusals)).toEqual(new Set(['53300']));
 });
 
 describe('a cancel still ends', () => {

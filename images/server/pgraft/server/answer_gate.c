@@ -129,6 +129,10 @@ may_send(char type)
 	/* A cancel, a refusal or a shutdown says nothing of the data.  The last may come from a signal handler. */
 	if (is_report(type) && ERRCODE_TO_CATEGORY(geterrcode()) == ERRCODE_OPERATOR_INTERVENTION)
 		return true;
+
+	/* A refused login must not wait: it may hold a connection that is reserved for administrators or pg_rewind. */
+	if (is_report(type) && IsInitProcessingMode())
+		return true;
 	if (withheld)
 		return false;
 
@@ -148,10 +152,17 @@ put(char type, const char *bytes, size_t length)
 	return 0;
 }
 
+/* Its metrics and alerts matter most while no majority confirms. */
+static bool
+is_exporter(void)
+{
+	return strcmp(MyProcPort->user_name, "pgraft_exporter") == 0 && strcmp(MyProcPort->database_name, "postgres") == 0;
+}
+
 void
 pgraft_answer_gate_install(bool is_application)
 {
-	awaits_promotion = is_application;
+	awaits_promotion = is_application && !is_exporter();
 	original_methods = PqCommMethods;
 	methods = *original_methods;
 	methods.putmessage = put;

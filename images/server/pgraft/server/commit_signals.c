@@ -17,7 +17,6 @@
 #include "miscadmin.h"
 #include "replication/syncrep.h"
 #include "replication/walsender_private.h"
-#include "storage/ipc.h"
 #include "storage/proc.h"
 #include "utils/pidfile.h"
 #include "utils/wait_event.h"
@@ -147,8 +146,7 @@ ensure_timer(void)
 void
 pgraft_signals_defer(void)
 {
-	/* A session that exits commits only the removal of its temporary tables. */
-	if (deferring || proc_exit_inprogress)
+	if (deferring)
 		return;
 	ensure_timer();
 	CHECK_FOR_INTERRUPTS();

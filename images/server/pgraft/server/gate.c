@@ -24,6 +24,7 @@
 #include "miscadmin.h"
 #include "replication/walsender.h"
 #include "storage/condition_variable.h"
+#include "storage/ipc.h"
 #include "tcop/pquery.h"
 #include "tcop/utility.h"
 #include "utils/wait_event.h"
@@ -145,6 +146,10 @@ pass_gate(PgraftRecordKind kind)
 	await_promotion();
 	pgraft_commit_begin();
 	require_open_commits();
+
+	/* A session that exits commits only the removal of its temporary tables, and no shutdown could end its wait. */
+	if (proc_exit_inprogress)
+		synchronous_commit = SYNCHRONOUS_COMMIT_LOCAL_FLUSH;
 	if (!needs_confirmation(kind))
 		return;
 	pgraft_signals_defer();
