@@ -1,4 +1,5 @@
 /** What teams do every day with PostgreSQL does no harm to a cluster. */
+import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../support/eventually.js';
 import { holdSession } from '../support/held-session.js';
@@ -168,10 +169,11 @@ describe('a batch job with 200 subtransactions', () => {
     expect((await rules(edit)).warnings).toEqual([expect.stringContaining(session)]);
 
     project().configure(edit);
-    let output = '';
-    const deploy = project().start({}, { printed: (text) => (output += text), deadline: 480_000 });
+    const deploy = project().start({}, { deadline: 480_000 });
+    // start prints only one line of progress in ten seconds, of any hook
+    const log = () => readFileSync(project().file('cdktf.log'), 'utf8');
     const isWaiting = (seen: string) => new RegExp(`waiting for .*${session}`).test(seen);
-    await eventually('the roll to wait for the job', () => output, isWaiting, 240_000);
+    await eventually('the roll to wait for the job', log, isWaiting, 240_000);
     expect(await starts()).toBe(before);
 
     await job.ask('commit');
