@@ -57,8 +57,9 @@ find_refusal() {
   local version foreign file
   other_version "$volume_dir"
   [[ ! -d "$data_dir" || (-r "$data_dir" && -x "$data_dir") ]] || fail "$data_dir cannot be listed"
-  for file in "$data_incarnation_file" "$incarnation_file" "$next_incarnation_file"; do
-    read_line "$file" >/dev/null || fail "$file cannot be read"
+  read_line "$next_incarnation_file" >/dev/null || fail "$next_incarnation_file cannot be read"
+  for file in "$data_incarnation_file" "$incarnation_file"; do
+    reinit_requested || read_line "$file" >/dev/null || fail "$file cannot be read; if it is damaged, $(reinit_remedy)"
   done
   if ! has_data || ! read_rejoin || [[ "${rejoin[state]}" == working ]]; then
     return 0

@@ -43,6 +43,14 @@ describe('pgraft-node reinit', () => {
     expect(node.state()).toMatchObject({ lost: 'yes', incarnation: 'match' });
   });
 
+  it.each(['incarnation_file', 'data_incarnation_file'])('repairs a server whose %s cannot be read', (file) => {
+    succeeds(node.call(`keep_system_identifier; ln -sf /proc/self/mem "$${file}"`));
+    expect(succeeds(node.run({ until: 'cannot be checked' })).stderr).toContain('npm run reinit');
+    succeeds(ask());
+    succeeds(node.run({ until: 'cannot be checked' }));
+    expect(node.started()).toBe('new');
+  });
+
   it('also answers to its former name, copy-anew', () => {
     expect(node.call('main copy-anew', [], { PGRAFT_NODE_ID: '1', PGRAFT_NAME: 'primary' }).status).toBe(0);
     expect(node.has(request)).toBe(true);
