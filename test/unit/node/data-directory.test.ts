@@ -42,6 +42,9 @@ describe.each(['17', '18'])("a standby cluster's server with data of 17, in the 
   };
   const whole = { archive: [{ id: `${major}-1`, max: segment }], backup: [backup] };
 
+  const dataFiles = () =>
+    node.call('tidy_upgrade; needs_copy || (cd "$volume_dir"; echo 1*/*/*)', [], { PG_MAJOR: major }).stdout;
+
   function restore(info: object, status = 0) {
     node.write(`${volume}/cluster/follow/source`, 'second east 0\n');
     node.write('var/run/postgresql/follow/store/store.conf', '');
@@ -67,11 +70,23 @@ describe.each(['17', '18'])("a standby cluster's server with data of 17, in the 
     expect(stderr).toContain(cause);
   });
 
+  it.each([
+    ['before it is installed', '*/main'],
+    ['before the former data is discarded', '*/main.gone | */17.replaced'],
+    ['before it is recorded', '*/follow/copy'],
+  ])('has one copy in the end, if a restore is killed %s', (_, target) => {
+    node.program('mv', `case "$3" in ${target}) kill -KILL $PPID ;; *) exec /usr/bin/mv "$@" ;; esac`);
+    expect(restore(whole).status).toBeNull();
+    node.remove('bin/mv');
+    succeeds(node.call('needs_copy', [], { PG_MAJOR: major }));
+    succeeds(restore(whole));
+    expect(dataFiles()).toBe(`${major}/main/restored\n`);
+  });
+
   it('keeps that until a restore has succeeded', () => {
     expect(restore(whole, 29).stderr).toContain('backup first was not restored');
     expect(node.has(own)).toBe(true);
     succeeds(restore(whole));
-    const after = node.call('tidy_upgrade; needs_copy || (cd "$volume_dir"; echo 1*/*/*)', [], { PG_MAJOR: major });
-    expect(after.stdout).toBe(`${major}/main/restored\n`);
+    expect(dataFiles()).toBe(`${major}/main/restored\n`);
   });
 });
