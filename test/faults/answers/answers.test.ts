@@ -158,7 +158,7 @@ it('a session with a temporary table ends without a majority, so it holds up no 
 });
 
 it('a new primary without a majority admits the exporter, and administrators after a flood of logins', async () => {
-  const exporter = { ...superuser, user: 'pgraft_exporter' };
+  const exporter = { user: 'pgraft_exporter', password: 'of-the-exporter', database: 'postgres' };
   await primary.query(`CREATE ROLE ${exporter.user} LOGIN PASSWORD '${exporter.password}'`);
   await noStreams.inject();
   primary = await nextPrimary(async () => signalPostmaster('QUIT'));
