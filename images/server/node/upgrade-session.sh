@@ -24,9 +24,17 @@ run_upgrade_session() {
         echo ok
         return
         ;;
-      link) timeout 300 head --bytes "${words[1]}" >"$upgrade_work_dir/catalog" ;;
+      link) receive_catalog "${words[1]}" >"$upgrade_work_dir/catalog" ;;
     esac
     answer_step "${words[@]}" </dev/null {upgrade_lock}>&- &
+  done
+}
+
+# receive_catalog <bytes>: in parts, so that silence ends the session here too, and a slow transfer does not.
+receive_catalog() {
+  local left part=$((256 * 1024))
+  for ((left = $1; left > 0; left -= part)); do
+    timeout "$upgrade_silence" head --bytes $((left < part ? left : part)) || fail "the catalog has not arrived"
   done
 }
 

@@ -37,6 +37,18 @@ describe('a server that is not ready', () => {
     expectUndone();
   });
 
+  it('gives up a deploy that falls silent within the catalog, as soon as anywhere else', () => {
+    const expires = 'timeout() { echo "waited $1 s" >&2; return 124; }';
+    const { status, stderr } = inNewImage(`${expires}; mkdir -p "$socket_dir"; main upgrade session <<<'link 9'`);
+    expect(stderr).toContain('waited 30 s');
+    expect(status).toBe(1);
+  });
+
+  it('takes a large catalog, and nothing of the next step', () => {
+    const sent = '{ head --bytes 600001 /dev/zero; echo ping; }';
+    expect(succeeds(inNewImage(`${sent} | { receive_catalog 600001 | wc -c; cat; }`)).stdout).toBe('600001\nping\n');
+  });
+
   it('cannot be committed from outside', () => {
     expect(upgrade('commit').stderr).toContain('this server is not ready');
     expect(running()).toBe('17');
