@@ -173,3 +173,12 @@ describe('the synchronous set', () => {
     expect(synchronousSentence(healthyView(1))).toBe('no other server (in force)');
   });
 });
+
+it.each([
+  [45, /^failover is paused by a deploy.* within 45 s$/],
+  [0, /^failover is paused .*docker exec pgraft-replica1 psql -c .*'failover_enabled', 'true'/],
+])('names the pause with limit %i that keeps the leader from being promoted', (pauseLimit, reason) => {
+  const waiting = { state: 'leader', leaderId: 2, failoverEnabled: false, pauseLimit } as const;
+  const view = withRaft(stopped(healthyView(3), 1), 2, waiting);
+  expect(failoverSafety(view).reasons).toEqual([expect.stringMatching(reason)]);
+});
