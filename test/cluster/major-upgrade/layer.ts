@@ -9,7 +9,7 @@ import type { ClusterProject } from '../../support/cluster-project.js';
 import { buildImage, buildOptions } from '../../support/image.js';
 
 /** @param keepsOption only the refusal by the release is lifted */
-export function addLayer({ directory }: ClusterProject, { keepsOption = false } = {}): void {
+export function addLayer({ directory }: Pick<ClusterProject, 'directory'>, { keepsOption = false } = {}): void {
   const context = imageContext(directory);
   rmSync(join(context, 'for-tests'), { recursive: true, force: true });
   mkdirSync(join(context, 'for-tests'));
@@ -29,6 +29,6 @@ export function addLayer({ directory }: ClusterProject, { keepsOption = false } 
 }
 
 /** The image that the project deploys with these settings, built unless it is there. */
-export function imageOf({ directory }: ClusterProject, settings: ImageSettings): string {
+export function imageOf({ directory }: Pick<ClusterProject, 'directory'>, settings: ImageSettings): string {
   return buildImage(imageTag(directory, settings), () => [...buildOptions(settings), imageContext(directory)]);
 }

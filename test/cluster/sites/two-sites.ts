@@ -43,13 +43,18 @@ export class TwoSites {
     private readonly common: Readonly<Record<SiteName, object>>,
   ) {}
 
-  /** Deploys `east`. @param more props of both @param isSealed their backups have a recipient */
-  static async open(more: object = {}, { isSealed = true } = {}): Promise<TwoSites> {
+  /** @param more props of both @param isSealed their backups have a recipient */
+  static async undeployed(more: object = {}, { isSealed = true } = {}): Promise<TwoSites> {
     const [store, app, key] = [await S3Store.open(), await OwnApp.open(), await generateIdentity()];
     Object.assign(app.env, store.env, store.keys, { PGRAFT_AGE_KEY: key });
     const backup = { s3: store.settings, ...(isSealed && { recipients: [await identityToRecipient(key)] }) };
     const propsOf = async () => ({ postgresVersion: major, backup, ...(await app.clusterPorts()), ...more });
-    const sites = new TwoSites(app, store, { east: await propsOf(), west: await propsOf() });
+    return new TwoSites(app, store, { east: await propsOf(), west: await propsOf() });
+  }
+
+  /** Deploys `east`. */
+  static async open(...options: Parameters<typeof TwoSites.undeployed>): Promise<TwoSites> {
+    const sites = await TwoSites.undeployed(...options);
     try {
       await sites.mustDeploy('east', {});
       return sites;
