@@ -1,5 +1,5 @@
 /** A user's own app with the installed package: a test rewrites its main file, and the real Terraform applies it. */
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
 import { buildImageOf, ensureImage } from './image.js';
@@ -70,6 +70,9 @@ export class OwnApp {
     try {
       mkdirSync(installed);
       await mustRun('tar', ['--extract', '--file', archive, '--directory', installed]);
+      // from 0.2.0 on, a package brings its compiled code
+      const prepare = join(installed, 'setup', 'prepare.mjs');
+      if (existsSync(prepare)) await mustRun('node', [prepare], { cwd: installed });
       // a build takes longer than a deploy may
       buildImageOf(installed);
       await work();
