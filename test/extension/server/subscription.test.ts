@@ -124,7 +124,9 @@ it('nor of a streamed transaction, which no parallel worker applies', async () =
   } finally {
     receivers.resume();
   }
-  await eventually('the last row', rows, (count) => count === 5, 20_000);
+  // the terminated worker ends behind its commit, so this row comes from the next one
+  publisher(primary, 'INSERT INTO fed VALUES (6)');
+  await eventually('the last rows', rows, (count) => count === 6, 20_000);
 });
 
 it('a publisher that is busy for long is not taken for dead', async () => {

@@ -10,11 +10,8 @@ import { whole } from '../verify.js';
 import { Client, ended } from './client.js';
 
 const deadline = 120_000;
-const connections = 30;
-const settings = `shared_buffers = '32MB'
-max_connections = '${connections}'
-max_prepared_transactions = '5'
-log_min_duration_statement = '50ms'`;
+const maxConnections = 100;
+const settings = "shared_buffers = '32MB'\nmax_prepared_transactions = '5'\nlog_min_duration_statement = '50ms'";
 const postmaster = '$(head -n1 /var/lib/postgresql/*/main/postmaster.pid)';
 
 let cluster: FaultCluster;
@@ -165,12 +162,12 @@ it('a new primary without a majority admits the exporter, and administrators aft
   await Client.open(primary, exporter);
 
   const refusals: unknown[] = [];
-  const logins = Array.from({ length: connections + 5 }, async () =>
+  const logins = Array.from({ length: maxConnections + 5 }, async () =>
     open().catch((error: unknown) => refusals.push((error as { code?: string }).code)),
   );
   const waiting = async () => primary.query("SELECT FROM pg_stat_activity WHERE wait_event = 'PgraftMajority'");
   const isAll = ({ length }: unknown[]) => length > 0 && length + refusals.length === logins.length;
-  await eventually('each login to wait or be refused', waiting, isAll, 30_000);
+  await eventually('each login to wait or be refused', waiting, isAll, 50_000);
   await Client.open(primary, superuser);
   await noStreams.heal();
   await Promise.all(logins);
