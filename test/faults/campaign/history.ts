@@ -1,4 +1,4 @@
-/** What clients asked of primaries and were told, and which stale answers the guarantees allow. Pure. */
+/** The requests to primaries with their answers, and which stale answers the guarantees allow. Pure. */
 import type { Round } from './schedule.js';
 
 /** The value of a key without a row. */

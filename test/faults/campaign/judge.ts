@@ -67,7 +67,7 @@ async function judgeLedger(ledger: Check, server: FaultServer): Promise<Finding[
   return findings('differing', wrong);
 }
 
-/** What primaries told the clients of this round is linearizable, but for the stale answers that the guarantees allow. */
+/** What primaries answered in this round is linearizable, but for the stale answers that the guarantees allow. */
 export async function judgeHistory({ retries }: Stage, round: Round, totals: Totals): Promise<Finding[]> {
   await retries.readAll();
   const { history } = retries;
