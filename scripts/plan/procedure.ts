@@ -139,7 +139,7 @@ function rollSteps(order: readonly (readonly NodeChange[])[], { primary, primary
 
 function leadershipOf(
   parts: Parts,
-  { first, primary, voters, up }: Facts,
+  { first, primary, voters, up, lowersAfterRoll }: Facts,
 ): Pick<Procedure, 'leadership' | 'leadershipMoves'> {
   if (first) return { leadership: 'There is no leader yet.', leadershipMoves: 'no' };
   const going = [...parts.removed, ...parts.replaced];
@@ -163,8 +163,9 @@ function leadershipOf(
       leadershipMoves: 'no',
     };
   const leaves = parts.removed.some(({ id }) => id === primary?.id);
+  const isPrimaryFirst = parts.primaryFirst && lowersAfterRoll !== true;
   // failover is paused only for that restart, and Terraform decides whether the others leave before it
-  if (!leaves && parts.replaced.length > 0 && (parts.primaryFirst || staying(parts, voters) === 1)) {
+  if (!leaves && parts.replaced.length > 0 && (isPrimaryFirst || staying(parts, voters) === 1)) {
     return {
       leadership: `${now} The server that leads restarts, and is usually promoted again; another one may take over.`,
       leadershipMoves: 'perhaps',
@@ -199,7 +200,7 @@ function isMajorityLost({ restored }: Parts, voters: readonly number[]): boolean
 
 type Writes = Pick<Procedure, 'writes' | 'longestWait' | 'interrupts'>;
 
-function writesOf(parts: Parts, { first, voters, primary, up }: Facts): Writes {
+function writesOf(parts: Parts, { first, voters, primary, up, lowersAfterRoll }: Facts): Writes {
   const going = [...parts.removed, ...parts.replaced];
   if (first) return unpromised('There is nothing to interrupt.');
   if (up !== undefined && primary === undefined) return unpromised('No server accepts writes now.');
@@ -207,8 +208,9 @@ function writesOf(parts: Parts, { first, voters, primary, up }: Facts): Writes {
   const left = staying(parts, voters);
   if (parts.replaced.length > 0 && left < 3) return interrupted(smallGap(left, parts));
   if (parts.primaryFirst) {
+    const times = lowersAfterRoll ? 'twice, when leadership moves and' : 'once,';
     return interrupted(
-      `Writes wait once, while the server that leads restarts: ${restartTime}. ${standbyGap(parts)}`.trim(),
+      `Writes wait ${times} while the server that leads restarts: ${restartTime}. ${standbyGap(parts)}`.trim(),
     );
   }
   const standby = standbyGap(parts);

@@ -189,3 +189,12 @@ it('a lowered limit does not promise that leadership stays', () => {
   const { procedure } = judged(planned({ nodes: 5 }, { nodes: 5, ...set({ max_connections: '50' }) }));
   expect(procedure.leadershipMoves).toBe('perhaps');
 });
+
+it('a lowered limit on released servers costs a switchover and a restart', () => {
+  const view = healthyView(3);
+  const nodes = view.nodes.map((node) => ({ ...node, raft: { ...node.raft, pauseLimit: null } }));
+  const situation = { kind: 'live', view: { ...view, nodes } } as const;
+  const { procedure } = judged(planned({}, set({ max_connections: '50' })), { situation });
+  expect(procedure.writes).toContain('Writes wait twice');
+  expect(procedure.leadershipMoves).toBe('yes');
+});
