@@ -204,8 +204,9 @@ export function matching(patterns: readonly string[]): string[] {
   });
 }
 
+/** A folder named `sweeps` holds what tries every step of a script. That takes minutes, so it is an acceptance test. */
 export function quickFiles(): string[] {
-  return matching(quick);
+  return matching(quick).filter((file) => !file.includes('/sweeps/'));
 }
 
 export function acceptanceFiles(): string[] {
