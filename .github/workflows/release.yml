@@ -29,9 +29,14 @@ jobs:
           path: ${{ runner.temp }}/release
           if-no-files-found: error
 
+  suites:
+    permissions:
+      contents: read
+    uses: ./.github/workflows/suites.yml
+
   # with the right to write, and so not where the tests and their packages run
   attach:
-    needs: test
+    needs: [test, suites]
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     permissions:

@@ -1,0 +1,48 @@
+name: Release suites
+
+on:
+  workflow_call:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    outputs:
+      suites: ${{ steps.list.outputs.suites }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - id: list
+        # named, it has pipefail
+        shell: bash
+        run: |
+          suites=$(.ci/suites --list | jq --raw-input --null-input --compact-output '[inputs]')
+          echo "suites=$suites" >> "$GITHUB_OUTPUT"
+
+  suite:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.list.outputs.suites) }}
+    name: ${{ matrix.suite }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # the upgrade tests check out the releases
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+      - run: sudo env "PATH=$PATH" .ci/suites "$SUITE"
+        env:
+          SUITE: ${{ matrix.suite }}

@@ -1,0 +1,76 @@
+/**
+ * What a release has to pass beside `.ci/run`. Each suite is a choice of nightly tests, which it runs at the small
+ * depth. It may take 50 minutes on two cores, and all of them five hours. Patterns are those of tiers.ts.
+ */
+import { inside, matching } from '../tiers.js';
+
+export interface Suite {
+  readonly name: string;
+  readonly tests: readonly string[];
+  /** Of PostgreSQL. @default 17 */
+  readonly version?: 18;
+}
+
+export const suites: readonly Suite[] = [
+  {
+    name: 'failover',
+    tests: [
+      ...inside('extension/net', 'absence damage membership past presence slow-syncs snapshots truncation voter'),
+      ...inside('extension/node', 'lifecycle refusal rejoin'),
+      ...inside('extension/server', 'bare-majority disk-space health held-up three-servers'),
+      ...inside('extension/server', 'consumer-limit logical-slots slot-copies preferred-primary report-replica'),
+      ...inside('faults', 'held-wal hung-processes moving-vote partial-majority past removed-server stalls'),
+    ],
+  },
+  {
+    name: 'storage',
+    tests: [
+      ...inside('faults', 'cut-record damaged-wal disk short-history standby way-back'),
+      ...inside('faults/verification', 'damage valid-pages'),
+    ],
+  },
+  {
+    name: 'backups',
+    tests: [
+      ...inside('cluster', 'backups disaster/construct-s3 disaster/standalone-folder last-wal move-in/and-back'),
+      ...inside('cluster', 'recipients restore-database'),
+      ...inside('extension/restore', 'damage one-database'),
+      ...inside('faults', 'archive-backlog archive-faults archive-promotions backups/backups backups/reused-timeline'),
+    ],
+  },
+  {
+    name: 'logins',
+    tests: [
+      ...inside('cluster', 'access client-certificates role-sessions roles team-secrets tls'),
+      ...inside('extension/server', 'catalog-extensions catalog-packages tls'),
+      'extension/node/access',
+    ],
+  },
+  {
+    name: 'pipeline',
+    tests: [
+      ...inside('cluster', 'adopt changes dead-runner first-steps identity interruption marker protection-own-app'),
+      'hosts/from-ci',
+    ],
+  },
+  {
+    name: 'releases',
+    tests: [
+      ...inside('cluster', 'disaster/released-archive former-program upgrade-construct upgrade-versioned'),
+      ...inside('faults', 'mixed-pause mixed-versions'),
+      'extension/restore/released',
+      'hosts/upgrade',
+    ],
+  },
+  { name: 'sites', tests: inside('cluster/sites', 'failovers interrupted last-copy move') },
+  {
+    name: 'postgres-18',
+    version: 18,
+    tests: [...inside('cluster', 'major-upgrade/deploy major-upgrade/faults postgres-18'), 'extension/node/versions'],
+  },
+];
+
+/** The files of all suites, relative to test/. */
+export function suiteFiles(): string[] {
+  return suites.flatMap(({ tests }) => matching(tests));
+}
