@@ -125,7 +125,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'broken-links': { long: ['faults/broken-links'] },
   large: { long: ['faults/large'] },
   provider: { long: ['provider'] },
-  'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
+  'crash-steps': { deeper: ['unit/node/sweeps'] },
   repeats: { long: ['faults/membership', 'faults/strangers', 'extension/restore/damage'] },
   variants: { long: ['extension/server/three-servers'] },
   'full-depth': { deeper: ['faults/losses', 'extension/schedules', 'hosts/lifecycle'] },
@@ -199,7 +199,7 @@ export const testFiles = readdirSync(join(import.meta.dirname, '..'), { recursiv
 export function matching(patterns: readonly string[]): string[] {
   return patterns.flatMap((pattern) => {
     const files = testFiles.filter((file) => file.replace(ending, '') === pattern || file.startsWith(`${pattern}/`));
-    if (files.length === 0) throw new Error(`no test file matches test/${pattern}; correct test/tiers/tiers.ts`);
+    if (files.length === 0) throw new Error(`no test file matches test/${pattern}; correct it in test/tiers/`);
     return files;
   });
 }

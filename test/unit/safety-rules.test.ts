@@ -1,10 +1,14 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { suiteFiles } from '../tiers/suites/table.js';
+import { acceptanceFiles, quickFiles } from '../tiers/tiers.js';
+import { importedBy } from './support/imported.js';
 
 const root = join(import.meta.dirname, '..', '..');
 const page = readFileSync(join(root, 'docs', 'internals', 'safety.md'), 'utf8');
 const rules = [...page.matchAll(/^### (R\d+): /gm)].flatMap(([, rule]) => rule ?? []);
+const sections = page.split(/^### /m).slice(1);
 const promises = [...page.matchAll(/^\| (S\d+) /gm)].flatMap(([, promise]) => promise ?? []);
 
 /** The contents of the files below a directory, without the binary ones. */
@@ -15,6 +19,9 @@ function textsIn(directory: string): string[] {
     .filter((text) => !text.includes('\0'));
 }
 
+/** These run PostgreSQL, or members of Raft, as processes. The rest of test/extension has fakes and models. */
+const withProcesses = /^(cluster|faults|hosts|extension\/(net|node|restore|server))\//;
+
 describe('docs/internals/safety.md', () => {
   it('has every promise and rule that the sources cite', () => {
     const texts = ['images/server', 'scripts', 'cluster', 'constructs', 'docs', 'test/extension'].flatMap(textsIn);
@@ -24,7 +31,6 @@ describe('docs/internals/safety.md', () => {
   });
 
   it('names for each rule code and a test that are there', () => {
-    const sections = page.split(/^### /m).slice(1);
     expect(sections).toHaveLength(rules.length);
     for (const section of sections) {
       const files = [...section.matchAll(/`((?:images|scripts|test)\/[^`]+)`/g)].flatMap(([, file]) => file ?? []);
@@ -32,5 +38,16 @@ describe('docs/internals/safety.md', () => {
       expect(section).toMatch(/^Tested by `test\//m);
       expect(files.filter((file) => !existsSync(join(root, file)))).toEqual([]);
     }
+  });
+
+  it('names for each rule a test on real processes that .ci/run or a release suite runs', () => {
+    const files = [...quickFiles(), ...acceptanceFiles(), ...suiteFiles()].filter((file) => withProcesses.test(file));
+    // a module of cases runs with the test file that imports it
+    const run = new Set(files.flatMap((file) => [...importedBy(file)]).filter((file) => withProcesses.test(file)));
+    const isTested = (section: string) => {
+      const named = /^Tested by .*/m.exec(section)?.[0].match(/(?<=`test\/)[^`]+/g) ?? [];
+      return named.some((file) => run.has(file));
+    };
+    expect(sections.filter((section) => !isTested(section)).map((section) => section.split('\n')[0])).toEqual([]);
   });
 });

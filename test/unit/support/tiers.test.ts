@@ -1,19 +1,14 @@
-import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import manifest from '../../../package.json' with { type: 'json' };
+import { suiteFiles, suites } from '../../tiers/suites/table.js';
 import { acceptanceFiles, filesOf, matching, nightly, quickFiles, testFiles } from '../../tiers/tiers.js';
+import { importedBy } from './imported.js';
 
 const tests = join(import.meta.dirname, '..', '..');
 const parts = Object.values(nightly);
-
-/** Whether this file, or a module of the tests that it imports, reads the depth. */
-function hasDepth(path: string, seen = new Set<string>()): boolean {
-  if (path === join(tests, 'support', 'depth.ts')) return true;
-  if (seen.has(path) || !path.startsWith(tests)) return false;
-  seen.add(path);
-  const imported = [...readFileSync(path, 'utf8').matchAll(/^(?:import (?!type )[^;]+|\}) from '(\.[^']+)\.js';$/gm)];
-  return imported.some(([, name = '']) => hasDepth(join(dirname(path), `${name}.ts`), seen));
-}
+const page = readFileSync(join(tests, '..', 'docs', 'internals', 'testing.md'), 'utf8');
 
 describe('the tiers', () => {
   it('have every test file once', () => {
@@ -23,8 +18,10 @@ describe('the tiers', () => {
   });
 
   it('run nightly whatever has a full depth', () => {
-    const deep = testFiles.filter((file) => !file.startsWith('unit/support/') && hasDepth(join(tests, file)));
-    expect(deep).toContain('unit/node/loss.test.ts');
+    const deep = testFiles.filter(
+      (file) => !file.startsWith('unit/support/') && importedBy(file).has('support/depth.ts'),
+    );
+    expect(deep).toContain('unit/node/sweeps/loss.test.ts');
     expect(parts.flatMap(filesOf)).toEqual(expect.arrayContaining(deep));
   });
 
@@ -40,12 +37,48 @@ describe('the tiers', () => {
     expect(acceptanceFiles()).toEqual(expect.arrayContaining(matching([...kept, ...released])));
   });
 
+  it('leave the sweeps of the unit tests to .ci/run', () => {
+    expect(acceptanceFiles()).toEqual(expect.arrayContaining(matching(['unit/node/sweeps'])));
+  });
+
   it('refuse a pattern that matches no file', () => {
     expect(() => matching(['cluster/upgr'])).toThrow('no test file matches test/cluster/upgr');
   });
 
   it('have each nightly part in the page on testing', () => {
-    const page = readFileSync(join(tests, '..', 'docs', 'internals', 'testing.md'), 'utf8');
-    expect(Object.keys(nightly).filter((name) => !page.includes(`- \`${name}\`: `))).toEqual([]);
+    const list = /^## Nightly parts$[^]*?^## /m.exec(page)?.[0] ?? '';
+    expect(Object.keys(nightly).filter((name) => !list.includes(`\`${name}\``))).toEqual([]);
+  });
+});
+
+describe('the release suites', () => {
+  it('repeat no file of .ci/run or of each other', () => {
+    const files = [...quickFiles(), ...acceptanceFiles(), ...suiteFiles()];
+    expect(files.filter((file, index) => files.indexOf(file) !== index)).toEqual([]);
+  });
+
+  it.each(suites)('run the files of $name on the version of PostgreSQL that they are written for', (suite) => {
+    const written = parts.filter((part) => 'long' in part && part.version === suite.version).flatMap(filesOf);
+    expect(matching(suite.tests).filter((file) => !written.includes(file))).toEqual([]);
+  });
+
+  it('take over a cluster of every earlier release, together with .ci/run', () => {
+    const releases = readdirSync(join(tests, 'surface', 'released'))
+      .map((file) => file.replace(/\.txt$/, ''))
+      .filter((release) => release !== manifest.version);
+    expect(releases).toContain('0.2.0');
+    const takeOvers = [...acceptanceFiles(), ...suiteFiles()]
+      .filter((file) => importedBy(file).has('support/taken-over.ts'))
+      .map((file) => readFileSync(join(tests, file), 'utf8'));
+    const isTakenOver = (release: string) => {
+      // 0.2.0 has no tag
+      const revision = release === '0.2.0' ? 'f393f428' : `v?${release}`;
+      return takeOvers.some((text) => new RegExp(`(const released = |testTakeOver\\()'${revision}'`).test(text));
+    };
+    expect(releases.filter((release) => !isTakenOver(release))).toEqual([]);
+  });
+
+  it('are each in the page on testing', () => {
+    expect(suites.filter(({ name }) => !page.includes(`- \`${name}\` (`))).toEqual([]);
   });
 });
