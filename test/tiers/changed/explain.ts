@@ -7,7 +7,7 @@ const width = 120;
 /** Of one folder, more files are only counted. */
 const mostNamed = 12;
 
-export function explain({ reasons, checks, tests, left, nightlyParts }: Selection): string {
+export function explain({ reasons, checks, tests, left, suites, nightlyParts }: Selection): string {
   const paths = new Map<string, string[]>();
   for (const reason of reasons) {
     const why = whyOf(reason).join('\n');
@@ -21,6 +21,9 @@ export function explain({ reasons, checks, tests, left, nightlyParts }: Selectio
     wrap(`Tests (${tests.length} files): ${named(tests)}`),
     ...(left.length > 0
       ? [wrap(`Left to the whole .ci/run, though they run the changed program: ${named(left)}`)]
+      : []),
+    ...(suites.length > 0
+      ? [wrap(`Suites that cover the change, and do not run now: .ci/suites ${suites.join(' ')}`)]
       : []),
     nightlyParts.length > 0
       ? wrap(`Nightly parts that cover the change, and do not run now: .ci/nightly ${nightlyParts.join(' ')}`)

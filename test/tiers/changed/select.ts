@@ -1,7 +1,8 @@
 /** From changed paths to checks and tests. Test files are relative to test/, as in tiers.ts. */
 import { posix } from 'node:path';
 import manifest from '../../../package.json' with { type: 'json' };
-import { acceptanceFiles, filesOf, nightly, quickFiles, testFiles, type NightlyPart } from '../tiers.js';
+import { suites } from '../suites/table.js';
+import { acceptanceFiles, filesOf, matching, nightly, quickFiles, testFiles, type NightlyPart } from '../tiers.js';
 import { always, rowOf, staticChecks, type StaticCheck } from './table.js';
 import { isModule, Users } from './users.js';
 
@@ -16,6 +17,7 @@ export interface Selection {
   readonly tests: readonly string[];
   /** Tests of `.ci/run` that the table leaves to the whole run. */
   readonly left: readonly string[];
+  readonly suites: readonly string[];
   readonly nightlyParts: readonly string[];
 }
 
@@ -45,6 +47,9 @@ export class Selector {
       checks: staticChecks.filter((check) => checks.includes(check)),
       tests,
       left: this.#inGate(this.#usersOf(effects.flatMap(({ left }) => left))).filter((file) => !tests.includes(file)),
+      suites: suites.flatMap((suite) =>
+        matching(suite.tests).some((file) => reached.has(`test/${file}`)) ? suite.name : [],
+      ),
       nightlyParts: Object.entries(nightly).flatMap(([name, part]) =>
         entriesOf(part).some((entry) => reached.has(entry)) ? name : [],
       ),

@@ -98,6 +98,12 @@ describe('the selection', () => {
     expect(select('docs/guide/move-in.md')).toMatchObject({ nightlyParts: ['move-in'] });
   });
 
+  it('names the suites that cover a change', () => {
+    const selection = select('test/cluster/sites/move.test.ts', 'test/faults/way-back.test.ts');
+    expect(explain(selection)).toMatch(/\.ci\/suites storage sites$/m);
+    expect(explain(select('docs/internals/failover.md'))).not.toContain('.ci/suites');
+  });
+
   it('has the importers and the clusters of a feature, and says what it leaves', () => {
     const selection = select('scripts/status/health.ts');
     expect(selection.tests).toEqual(expect.arrayContaining(matching(['faults/apart', 'cluster/start', 'stack'])));
