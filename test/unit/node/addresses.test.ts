@@ -6,7 +6,7 @@ let node: NodeShell;
 beforeEach(() => {
   node = new NodeShell();
   node.wholeNode();
-  node.configure({ initial_cluster: ',replica1=10.0.0.2:7001,,replica3=10.0.0.4:7001' });
+  node.provision({ initial_cluster: ',replica1=10.0.0.2:7001,,replica3=10.0.0.4:7001' });
 });
 afterEach(() => {
   node.dispose();

@@ -5,7 +5,7 @@ import { succeeds } from './succeeds.js';
 let node: NodeShell;
 beforeEach(() => {
   node = new NodeShell();
-  node.configure({ initial_cluster: 'primary=a:7001' });
+  node.provision({ initial_cluster: 'primary=a:7001' });
 });
 afterEach(() => {
   node.dispose();

@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { crashDeadline, crashPoints, expectCrashedThroughout } from './crash-points.js';
 import { data, incarnation, rejoinFile } from './rejoining-node.js';
 import { LosingMember, raft } from './losing-member.js';
 import { volume } from './node-shell.js';
@@ -138,27 +137,4 @@ describe('the last resort', () => {
     node.turn();
     node.expectAnew('new');
   });
-
-  it.each(['recover', 'forget'])(
-    '%s: whatever it dies of, and whenever, is done',
-    (what) => {
-      let crashes = 0;
-      for (const crashAt of crashPoints()) {
-        node.dispose();
-        node = new LosingMember();
-        node.write(`${data}/pgraft.chain`, '2 6 0/3000148 1 1\n');
-        node.command([what]);
-        const { status, stderr } = node.run({ crashAt });
-        if (status === 0) break;
-        expect(status, stderr).toBe(137);
-        crashes += 1;
-        // it may die with PostgreSQL just begun
-        if (node.started() === undefined) node.turn();
-        node.expectAnew('old', `dead before step ${crashAt}`);
-        expect(node.has(recover), `dead before step ${crashAt}`).toBe(what === 'recover');
-      }
-      expectCrashedThroughout(node, crashes);
-    },
-    crashDeadline,
-  );
 });

@@ -15,13 +15,6 @@ export class LosingMember extends RejoiningNode {
     this.write(`${raft}/raft/metadata1`, 'x');
   }
 
-  /** Runs the main loop and expects success. */
-  turn(options: Parameters<RejoiningNode['run']>[0] = {}): string {
-    const { status, stdout, stderr } = this.run(options);
-    expect(status, stderr).toBe(0);
-    return stdout.trim();
-  }
-
   /** R4: started under an incarnation that it never had, without Raft state, and never to form a group by itself. */
   expectAnew(rows: 'old' | 'new', point = ''): void {
     expect(this.started(), point).toBe(rows);

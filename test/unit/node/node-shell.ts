@@ -5,16 +5,17 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { dataProgram } from './data-program.js';
+import { scratch } from './scratch.js';
 
 /** For one bash command, on a busy machine. */
 const deadline = 60_000;
@@ -45,8 +46,26 @@ export const lines = (settings: Readonly<Record<string, string>>): string =>
     .map(([key, value]) => `${key}=${value}\n`)
     .join('');
 
+/** The files that `configure` has written, by its input. */
+const configurations = new Map<string, ReadonlyMap<string, string>>();
+
+/** @throws Error if `configure` fails */
+function configuredFiles(more: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
+  const node = new NodeShell();
+  try {
+    const { status, stderr } = node.configure(more);
+    if (status !== 0) throw new Error(`pgraft-node configure failed: ${stderr}`);
+    const paths = ['cluster', 'pgraft'].flatMap((directory) =>
+      readdirSync(join(node.root, volume, directory)).map((name) => `${volume}/${directory}/${name}`),
+    );
+    return new Map(paths.map((path) => [path, node.read(path)]));
+  } finally {
+    node.dispose();
+  }
+}
+
 export class NodeShell {
-  readonly root = mkdtempSync(join(tmpdir(), 'pgraft-node-'));
+  readonly root = mkdtempSync(join(scratch, 'pgraft-node-'));
 
   constructor() {
     for (const directory of [`${volume}/cluster`, 'var/run/postgresql', 'var/log/postgresql', 'dev/shm', 'bin']) {
@@ -121,6 +140,11 @@ export class NodeShell {
     writeFileSync(path, `#!/bin/bash\n${body}\n`, { mode: 0o755 });
   }
 
+  /** Puts statements before those of a fake program. */
+  before(program: string, statements: string): void {
+    this.program(program, `${statements}\n${this.read(`bin/${program}`).replace(/^#!.*\n/, '')}`);
+  }
+
   /** Creates intact data and Raft state. */
   wholeNode(incarnation = 'f'.repeat(32)): void {
     this.write(`${volume}/17/main/PG_VERSION`, '17\n');
@@ -131,6 +155,14 @@ export class NodeShell {
 
   configure(more: Readonly<Record<string, string>> = {}): Result {
     return this.command(['configure'], lines({ ...secrets, ...more }));
+  }
+
+  /** Leaves the files of a first `configure`. That starts dozens of processes, so it runs once for each input. */
+  provision(more: Readonly<Record<string, string>> = {}): void {
+    const files = configurations.get(lines(more)) ?? configuredFiles(more);
+    configurations.set(lines(more), files);
+    mkdirSync(join(this.root, volume, 'pgraft'), { recursive: true, mode: 0o700 });
+    for (const [path, text] of files) writeFileSync(join(this.root, path), text, { mode: 0o600 });
   }
 
   dispose(): void {

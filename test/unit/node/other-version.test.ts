@@ -6,7 +6,7 @@ let node: NodeShell;
 
 beforeEach(() => {
   node = new NodeShell();
-  node.configure();
+  node.provision();
 });
 afterEach(() => {
   node.dispose();

@@ -5,7 +5,7 @@ let node: NodeShell;
 beforeEach(() => {
   node = new NodeShell();
   node.wholeNode();
-  node.configure({ initial_cluster: "primary=it's:7001" });
+  node.provision({ initial_cluster: "primary=it's:7001" });
 });
 afterEach(() => {
   node.dispose();

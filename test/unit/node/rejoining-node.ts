@@ -2,7 +2,8 @@
  * A node whose role worker has asked for a rejoin. Fake PostgreSQL programs keep one file `rows` in the data directory:
  * `old` is this server's forked data, `new` the primary's; a directory with a file `half` is not whole.
  */
-import { NodeShell, type Result, secrets, volume } from './node-shell.js';
+import { expect } from 'vitest';
+import { NodeShell, type Result, volume } from './node-shell.js';
 import { controlFile, megabyte } from './wal.js';
 
 export const data = `${volume}/17/main`;
@@ -37,6 +38,13 @@ rm() { step; command rm "$@"; }
 mv() { step; command mv "$@"; }
 pgraft-data() { step; command pgraft-data "$@"; }
 sync() { step; local path; for path; do [[ -e "$path" ]] || return; done; }
+awaited="$1"
+is_awaited() {
+  local noted=()
+  [[ -n "$awaited" && -f "$phase_file" ]] && mapfile -t noted <"$phase_file" && [[ "\${noted[1]:-}" =~ $awaited ]]
+}
+# a retry comes at once, but the awaited message stays until it is seen
+pause_for() { tick 0.01; while is_awaited; do tick; done; }
 echo 0 >"$PGRAFT_ROOT/steps"
 exec {volume_lock}<"$volume_dir"
 : >>"$log_file"
@@ -44,7 +52,7 @@ set -m
 while [[ ! -s "$PGRAFT_ROOT/started" ]]; do run_iteration; done >"$PGRAFT_ROOT/turns" 2>&1 &
 turning=$!
 trap 'kill -KILL -- "-$turning" 2>/dev/null || true' EXIT
-until [[ -n "$1" && "$(recorded_message)" =~ $1 ]] || ! is_alive "$turning"; do tick; done
+until is_awaited || ! is_alive "$turning"; do tick; done
 kill -KILL -- "-$turning" 2>/dev/null || true
 recorded_message
 status=0
@@ -76,7 +84,7 @@ export class RejoiningNode extends NodeShell {
     this.write('checkpoint', '0/4000060');
     this.write('rewind.checkpoint', '0/4000060 on timeline 3');
     this.write('steps', '0');
-    this.configure(secrets);
+    this.provision();
     this.#programs();
   }
 
@@ -129,6 +137,21 @@ export class RejoiningNode extends NodeShell {
     return this.call(statements, [until], { ...environment, CRASH_AT: String(crashAt) });
   }
 
+  /** Runs the main loop and expects success. */
+  turn(options: Parameters<RejoiningNode['run']>[0] = {}): string {
+    const { status, stdout, stderr } = this.run(options);
+    expect(status, stderr).toBe(0);
+    return stdout.trim();
+  }
+
+  /** The new data is in place, as a standby of the same incarnation, and nothing else is left. */
+  expectRejoined(): void {
+    expect(this.started()).toBe('new');
+    expect(this.rejoin()).toMatchObject({ state: 'done', end: '0/4000100' });
+    expect(this.read(`${data}/pgraft.incarnation`)).toBe(`${incarnation}\n`);
+    for (const left of ['main.old', 'main.new', 'main.wal']) expect(this.has(`${volume}/17/${left}`), left).toBe(false);
+  }
+
   /** The rows that PostgreSQL started with, and `half` for unfinished data. Undefined if it did not start. */
   started(): string | undefined {
     const rows = this.has('started') ? this.read('started').trim() : '';
@@ -145,19 +168,21 @@ export class RejoiningNode extends NodeShell {
     if (this.has(path)) this.remove(path);
   }
 
+  /** They read by `$(<file)`, because most of a run's time is the start of processes. */
   #programs(): void {
     this.program(
       'psql',
-      `if [[ "$*" == *pgraft.chain* ]]; then cat "$PGRAFT_ROOT/primary.chain"; exit; fi
-       [[ "$*" =~ host=\\'([^\\']+)\\' ]] && cat "$PGRAFT_ROOT/primaries/\${BASH_REMATCH[1]}" 2>/dev/null`,
+      `if [[ "$*" == *pgraft.chain* ]]; then echo "$(<"$PGRAFT_ROOT/primary.chain")"; exit; fi
+       [[ "$*" =~ host=\\'([^\\']+)\\' ]] && answer="$PGRAFT_ROOT/primaries/\${BASH_REMATCH[1]}" &&
+         [[ -e "$answer" ]] && echo "$(<"$answer")"`,
     );
     this.program(
       'pg_controldata',
-      `echo "Database system identifier:           $(cat "$1/system")"
-       echo "Database cluster state:               $(cat "$1/state")"
-       echo "Latest checkpoint location:           $(cat "$PGRAFT_ROOT/checkpoint")"
+      `echo "Database system identifier:           $(<"$1/system")"
+       echo "Database cluster state:               $(<"$1/state")"
+       echo "Latest checkpoint location:           $(<"$PGRAFT_ROOT/checkpoint")"
        echo "Latest checkpoint's TimeLineID:       3"
-       echo "Minimum recovery ending location:     $(cat "$PGRAFT_ROOT/minimum")"`,
+       echo "Minimum recovery ending location:     $(<"$PGRAFT_ROOT/minimum")"`,
     );
     this.program('postgres', this.#postgres());
     this.program('pg_rewind', this.#rewind());
@@ -172,11 +197,12 @@ export class RejoiningNode extends NodeShell {
         [[ ! -e "$2/standby.signal" ]] || { echo 'FATAL: standby mode is not supported by single-user servers'; exit 1; }
         step
         printf 'shut down' >"$2/state"
-        echo "1: redo_lsn = \\"$(cat "$PGRAFT_ROOT/recovered.to")\\" (typeid = 3220)"
+        echo "1: redo_lsn = \\"$(<"$PGRAFT_ROOT/recovered.to")\\" (typeid = 3220)"
         [[ ! -e "$PGRAFT_ROOT/after.recovery" ]] || cp "$PGRAFT_ROOT/after.recovery" "$PGRAFT_ROOT/primaries/host2"
       else
         [[ -e "$2/standby.signal" ]] || echo primary >>"$PGRAFT_ROOT/started"
         cat "$2/rows" "$2/half" >>"$PGRAFT_ROOT/started" 2>/dev/null
+        exit 0 # after status 1, the entry point searches the log for a second
       fi`;
   }
 
@@ -184,10 +210,10 @@ export class RejoiningNode extends NodeShell {
     return `${step}
       echo pg_rewind >>"$PGRAFT_ROOT/ran"
       target="$2"
-      [[ ! -e "$PGRAFT_ROOT/rewind.says" ]] || { cat "$PGRAFT_ROOT/rewind.says"; exit "$(cat "$PGRAFT_ROOT/rewind.status")"; }
+      [[ ! -e "$PGRAFT_ROOT/rewind.says" ]] || { cat "$PGRAFT_ROOT/rewind.says"; exit "$(<"$PGRAFT_ROOT/rewind.status")"; }
       step
-      echo "pg_rewind: servers diverged at WAL location $(cat "$PGRAFT_ROOT/rewind.fork") on timeline 1"
-      echo "pg_rewind: rewinding from last common checkpoint at $(cat "$PGRAFT_ROOT/rewind.checkpoint")"
+      echo "pg_rewind: servers diverged at WAL location $(<"$PGRAFT_ROOT/rewind.fork") on timeline 1"
+      echo "pg_rewind: rewinding from last common checkpoint at $(<"$PGRAFT_ROOT/rewind.checkpoint")"
       echo half >"$target/half"
       step
       echo 00000000000000000000000000000002 >"$target/pgraft.incarnation"

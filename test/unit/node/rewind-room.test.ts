@@ -6,10 +6,6 @@ import { megabyte } from './wal.js';
 vi.setConfig({ testTimeout: 60_000 });
 
 let node: RejoiningNode;
-const before = (program: string, statements: string) => {
-  node.program(program, `${statements}\n${node.read(`bin/${program}`)}`);
-};
-
 beforeEach(() => {
   node = new RejoiningNode();
   node.primary('host2');
@@ -18,7 +14,7 @@ beforeEach(() => {
   node.write(`${data}/base/5/shrunk`, Buffer.alloc(2 * megabyte));
   node.write(`${data}/base/5/dropped`, Buffer.alloc(megabyte));
   node.write('listing', `${3 * megabyte} ./base/5/grown\n0 ./base/5/shrunk\n${4998 * megabyte} ./pg_wal/new\n`);
-  before('psql', '[[ "$*" != *pg_ls_dir* ]] || exec cat "$PGRAFT_ROOT/listing"');
+  node.before('psql', '[[ "$*" != *pg_ls_dir* ]] || exec cat "$PGRAFT_ROOT/listing"');
   node.program(
     'stat',
     `[[ "$1" == --file-system ]] || exec /usr/bin/stat "$@"
@@ -38,7 +34,7 @@ describe('R31: a rewind that adds 5000 MB', () => {
 
   it("goes on below a clone's reserve", () => {
     node.write('free', '6000');
-    before('pg_rewind', 'echo 128 >"$PGRAFT_ROOT/less"; /usr/bin/mv "$PGRAFT_ROOT"/{less,free}');
+    node.before('pg_rewind', 'echo 128 >"$PGRAFT_ROOT/less"; /usr/bin/mv "$PGRAFT_ROOT"/{less,free}');
     succeeds(node.run());
     expect(node.ran).toEqual(['recovery', 'pg_rewind']);
   });
@@ -53,7 +49,7 @@ describe('R31: a rewind that adds 5000 MB', () => {
 
   it('is stopped when others fill the disk meanwhile, and the clone takes the place of its data', () => {
     node.write('free', '6000');
-    before('pg_rewind', 'echo 127 >"$PGRAFT_ROOT/less"; /usr/bin/mv "$PGRAFT_ROOT"/{less,free}; exec sleep 50');
+    node.before('pg_rewind', 'echo 127 >"$PGRAFT_ROOT/less"; /usr/bin/mv "$PGRAFT_ROOT"/{less,free}; exec sleep 50');
     node.program(
       'rm',
       `[[ "$*" != "-rf $PGRAFT_ROOT/${data}.gone" ]] || echo 6000 >"$PGRAFT_ROOT/free"; exec /usr/bin/rm "$@"`,

@@ -16,7 +16,7 @@ const running = () => succeeds(inNewImage('echo "$major"')).stdout.trim();
 beforeEach(() => {
   node = new NodeShell();
   node.wholeNode();
-  succeeds(node.configure());
+  node.provision();
   node.remove(`${old}/global/pg_control`);
   node.write(`${old}/global/pg_control.old`, 'x');
   node.write(`${prepared}/main/PG_VERSION`, '18\n');

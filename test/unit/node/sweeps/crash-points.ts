@@ -1,8 +1,8 @@
 /** The steps before which the entry point is killed: all at the full depth, otherwise a sample that the seed shifts. */
 import { expect } from 'vitest';
-import { byDepth } from '../../support/depth.js';
-import { seed } from '../../support/seed.js';
-import type { NodeShell } from './node-shell.js';
+import { byDepth } from '../../../support/depth.js';
+import { seed } from '../../../support/seed.js';
+import type { NodeShell } from '../node-shell.js';
 
 const stride = byDepth({ small: 25, full: 1 });
 /** Every recovery has more. With fewer, the fake programs no longer count them. */
