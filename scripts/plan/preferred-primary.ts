@@ -15,15 +15,17 @@ export function formerPrimaries(input: ReviewInput, facts: Facts): number[] {
 }
 
 /** Those that may lead when the work on the servers is done. */
-function lastLeaders(input: ReviewInput, { first, primary, voters }: Facts): readonly number[] {
+function lastLeaders(input: ReviewInput, facts: Facts): readonly number[] {
+  const { first, primary, voters } = facts;
   const { nodes } = input.changes;
   const declared = declaredVoters(input.changes, { voters });
   if (first || upgradeOf(input) !== undefined) return declared.slice(0, 1);
   const staying = declared.filter((id) => input.changes.deployed.includes(id));
   if (primary === undefined) return staying;
   if (!nodes.some((node) => node.id === primary.id && isTouched(node))) return [primary.id];
-  // it restarts in place then, and is usually promoted again
-  return partition(input.changes).primaryFirst ? staying : staying.filter((id) => id !== primary.id);
+  const { primaryFirst, lowersLater } = partition(input.changes, facts);
+  // the leader restarts in place then, and any server may take over
+  return primaryFirst || lowersLater ? staying : staying.filter((id) => id !== primary.id);
 }
 
 export function isPaused({ situation }: ReviewInput, { primary }: Facts): boolean {

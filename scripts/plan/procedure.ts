@@ -35,7 +35,7 @@ export const gaps = {
 const restartTime = 'some seconds (the checkpoint, the new container, the rejoin)';
 
 export function procedureOf(changes: ClusterChanges, facts: Facts): Procedure {
-  const parts = partition(changes);
+  const parts = partition(changes, facts);
   const { first } = facts;
   // clients notice no difference between the two
   const cycled = { ...parts, replaced: [...parts.replaced, ...parts.restarted] };
@@ -53,13 +53,14 @@ export function procedureOf(changes: ClusterChanges, facts: Facts): Procedure {
 export interface Parts extends NodesByAction {
   /** A limit such as max_connections is lowered, so the primary is replaced first. */
   readonly primaryFirst: boolean;
+  /** Such a limit is lowered on released servers: they are replaced in the usual order, and then all restart. */
+  readonly lowersLater: boolean;
 }
 
-export function partition({ nodes }: ClusterChanges): Parts {
-  return {
-    ...byAction(nodes),
-    primaryFirst: limitChanges(settingChanges(nodes.flatMap(({ causes }) => causes))).primaryFirst,
-  };
+export function partition({ nodes }: ClusterChanges, { lowersAfterRoll }: Facts): Parts {
+  const lowers = limitChanges(settingChanges(nodes.flatMap(({ causes }) => causes))).primaryFirst;
+  const lowersLater = lowers && lowersAfterRoll === true;
+  return { ...byAction(nodes), primaryFirst: lowers && !lowersLater, lowersLater };
 }
 
 /** Includes servers that are already out of service. */
@@ -76,12 +77,8 @@ function firstSteps({ nodes }: ClusterChanges): string[] {
   ];
 }
 
-function stepsOf(
-  parts: Parts,
-  { image, reloads }: ClusterChanges,
-  { primary, unhealthy, lowersAfterRoll }: Facts,
-): string[] {
-  const { added, replaced, updated, restored, restarted, primaryFirst } = parts;
+function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, unhealthy }: Facts): string[] {
+  const { added, replaced, updated, restored, restarted, primaryFirst, lowersLater } = parts;
   const lost = parts.removed.filter(({ abandoned }) => abandoned === true);
   const removed = parts.removed.filter((node) => !lost.includes(node));
   const steps: string[] = [];
@@ -100,8 +97,7 @@ function stepsOf(
         : `${containers(removed)}: each leaves the Raft group, one after another${transfer}; then its container and volume are removed`,
     );
   }
-  const lowersLater = primaryFirst && lowersAfterRoll === true;
-  const rules = { primary: primary?.id, primaryFirst: primaryFirst && !lowersLater };
+  const rules = { primary: primary?.id, primaryFirst };
   const [idle, ...serving] = rollOrder(replaced, ({ id }) => !unhealthy.includes(id), rules);
   steps.push(...idleSteps(idle, replaced.length), ...rollSteps(serving, rules));
   if (updated.length > 0) steps.push(`${containers(updated)}: changed in place, without a restart`);
@@ -139,7 +135,7 @@ function rollSteps(order: readonly (readonly NodeChange[])[], { primary, primary
 
 function leadershipOf(
   parts: Parts,
-  { first, primary, voters, up, lowersAfterRoll }: Facts,
+  { first, primary, voters, up }: Facts,
 ): Pick<Procedure, 'leadership' | 'leadershipMoves'> {
   if (first) return { leadership: 'There is no leader yet.', leadershipMoves: 'no' };
   const going = [...parts.removed, ...parts.replaced];
@@ -163,9 +159,8 @@ function leadershipOf(
       leadershipMoves: 'no',
     };
   const leaves = parts.removed.some(({ id }) => id === primary?.id);
-  const isPrimaryFirst = parts.primaryFirst && lowersAfterRoll !== true;
   // failover is paused only for that restart, and Terraform decides whether the others leave before it
-  if (!leaves && parts.replaced.length > 0 && (isPrimaryFirst || staying(parts, voters) === 1)) {
+  if (!leaves && parts.replaced.length > 0 && (parts.primaryFirst || staying(parts, voters) === 1)) {
     return {
       leadership: `${now} The server that leads restarts, and is usually promoted again; another one may take over.`,
       leadershipMoves: 'perhaps',
@@ -200,15 +195,15 @@ function isMajorityLost({ restored }: Parts, voters: readonly number[]): boolean
 
 type Writes = Pick<Procedure, 'writes' | 'longestWait' | 'interrupts'>;
 
-function writesOf(parts: Parts, { first, voters, primary, up, lowersAfterRoll }: Facts): Writes {
+function writesOf(parts: Parts, { first, voters, primary, up }: Facts): Writes {
   const going = [...parts.removed, ...parts.replaced];
   if (first) return unpromised('There is nothing to interrupt.');
   if (up !== undefined && primary === undefined) return unpromised('No server accepts writes now.');
   if (going.length === 0) return undisturbed;
   const left = staying(parts, voters);
   if (parts.replaced.length > 0 && left < 3) return interrupted(smallGap(left, parts));
-  if (parts.primaryFirst) {
-    const times = lowersAfterRoll ? 'twice, when leadership moves and' : 'once,';
+  if (parts.primaryFirst || parts.lowersLater) {
+    const times = parts.lowersLater ? 'twice, when leadership moves and' : 'once,';
     return interrupted(
       `Writes wait ${times} while the server that leads restarts: ${restartTime}. ${standbyGap(parts)}`.trim(),
     );

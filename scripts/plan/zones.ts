@@ -30,8 +30,8 @@ interface Step {
   readonly when: string;
   /** All that it may have, since Terraform decides some orders. */
   readonly moments: readonly Moment[];
-  /** The only server that may be promoted. @default - any may */
-  readonly needs?: number | undefined;
+  /** Failover is paused, and one of these is the primary. @default - any server may be promoted */
+  readonly needs?: readonly (number | undefined)[];
   /** The status knows more of it, such as broken links. @default false */
   readonly isNow?: boolean;
 }
@@ -43,10 +43,11 @@ export function zonesReview(input: ReviewInput, facts: Facts): ZonesReview | und
   const zones = zonesOf(machines, declared);
   if (zones.length === 0) return undefined;
   const ofStatus = situation.kind === 'live' ? zonesThatMayFail({ ...situation.view, machines }) : undefined;
-  const steps = stepsOf(input, facts).map(({ when, moments, needs, isNow = false }) => {
+  const steps = stepsOf(input, facts).map(({ when, moments, needs = [], isNow = false }) => {
     const servers = moments.flatMap(({ voters }) => voters);
     const mayFail = zonesOf(machines, servers)
-      .filter(({ name, ids }) => !ids.includes(needs ?? 0) && (!isNow || ofStatus?.includes(name) !== false))
+      .filter(({ ids }) => !ids.some((id) => needs.includes(id)))
+      .filter(({ name }) => !isNow || ofStatus?.includes(name) !== false)
       .filter(({ name }) => moments.every(({ voters, down }) => mayZoneFail(name, machines, voters, down)));
     return { when, mayFail: mayFail.map(({ name }) => name) };
   });
@@ -84,7 +85,7 @@ function stepsOf(input: ReviewInput, facts: Facts): Step[] {
   const { changes, machines = [], situation } = input;
   const declared = declaredVoters(changes, facts);
   if (facts.first) return [{ when: 'afterwards', moments: [{ voters: declared, down: [] }] }];
-  const { removed, replaced, restored, restarted, primaryFirst } = partition(changes);
+  const { removed, replaced, restored, restarted, primaryFirst, lowersLater } = partition(changes, facts);
   const primary = facts.primary?.id;
   const now = { voters: facts.voters, down: [...facts.unhealthy, ...idsOf([...restored, ...machines.filter(isLost)])] };
   const staying = without(now.voters, idsOf(removed));
@@ -100,7 +101,7 @@ function stepsOf(input: ReviewInput, facts: Facts): Step[] {
         when: `while ${container} is ${verb}`,
         moments: among.map((voters) => ({ voters, down: now.down.includes(id) ? now.down : [...down, id] })),
         // it restarts in place, while failover is paused
-        needs: id === primary && primaryFirst ? id : undefined,
+        needs: id === primary && primaryFirst ? [id] : [],
       }));
   const steps: Step[] = [
     { when: situation.kind === 'live' ? 'now' : 'before, if the servers are healthy', moments: [now], isNow: true },
@@ -113,6 +114,12 @@ function stepsOf(input: ReviewInput, facts: Facts): Step[] {
       when: `while ${container} is added`,
       moments: [{ voters: [...staying, ...idsOf(joining.slice(0, index))], down }],
     })),
+    {
+      when: 'while the servers restart for the lowered limit',
+      moments: lowersLater ? declared.map((id) => ({ voters: declared, down: [...down, id] })) : [],
+      // the roll has moved leadership to any of the others
+      needs: declared.filter((id) => id !== primary),
+    },
     ...inTurn(restarted, 'restarted', [declared]),
     { when: 'in the pause of the upgrade', moments: upgradeOf(input) ? [{ voters: declared, down: declared }] : [] },
     {
@@ -121,7 +128,7 @@ function stepsOf(input: ReviewInput, facts: Facts): Step[] {
     },
     { when: 'afterwards', moments: [{ voters: declared, down }] },
   ];
-  const paused = isPaused(input, facts) ? { needs: primary } : {};
+  const paused = isPaused(input, facts) ? { needs: [primary] } : {};
   return steps.filter(({ moments }) => moments.length > 0).map((step) => ({ ...step, ...paused }));
 }
 

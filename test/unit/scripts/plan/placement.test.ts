@@ -95,6 +95,19 @@ describe('the review of zones', () => {
     expect(steps(reviewed(lowered[0], lowered[1] ?? {}, { machines }))?.[1]).toBe('while pgraft-primary is replaced: ');
   });
 
+  it('has released servers replaced in the usual order, and restarted afterwards for a lowered limit', () => {
+    const released = withNode(healthyView(3), 1, raft?.available ? { raft: { ...raft, pauseLimit: null } } : {});
+    const made = reviewed(lowered[0], lowered[1] ?? {}, { machines: machinesAcross('abc'), ...live(released) });
+    expect(steps(made)).toEqual([
+      'now: abc',
+      'while pgraft-replica1 is replaced: b',
+      'while pgraft-replica2 is replaced: c',
+      'while pgraft-primary is replaced: a',
+      'while the servers restart for the lowered limit: ',
+      'afterwards: abc',
+    ]);
+  });
+
   it('counts a lost machine as down although the cluster was not read', () => {
     const situation = { kind: 'unknown', problem: 'not asked', withoutDocker: true } as const;
     const made = reviewed({}, { nodes: 2 }, { machines: machinesAcross('abc', { 3: 'lost' }), situation });
