@@ -1,5 +1,5 @@
 /** A user's own app with the installed package: a test rewrites its main file, and the real Terraform applies it. */
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
 import { buildImageOf, ensureImage } from './image.js';
@@ -11,6 +11,7 @@ const repository = join(import.meta.dirname, '..', '..');
 const terraformProgram = process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform';
 const mostServers = 5;
 const psql = ['psql', '-U', 'postgres', '-d', 'app', '-XAt', '-v', 'ON_ERROR_STOP=1', '-c'];
+const checkedOut = ['package.json', 'cdktf.json', 'main.js', 'node_modules'];
 let opened = 0;
 
 export interface AppOptions {
@@ -26,9 +27,10 @@ export class OwnApp {
   #stack = 'platform';
   readonly #initialized = new Set<string>();
   readonly #taken: number[] = [];
+  #checkout: string | undefined;
 
   private constructor(
-    readonly directory: string,
+    private readonly root: string,
     /** A prefix of this app's own. close() removes every Docker object whose name has it, so extend it for more. */
     readonly prefix: string,
     readonly env: Record<string, string | undefined>,
@@ -43,6 +45,20 @@ export class OwnApp {
     const config = { language: 'typescript', app: 'node main.js', projectId: prefix, sendCrashReports: 'false' };
     writeFileSync(join(directory, 'cdktf.json'), JSON.stringify(config));
     return new OwnApp(directory, prefix, userEnvironment(directory));
+  }
+
+  get directory(): string {
+    return this.#checkout ?? this.root;
+  }
+
+  /** As for each job of a CI runner: another path has the code and the installed packages, and nothing that a command has written. */
+  checkOutAgain(): void {
+    const former = this.directory;
+    this.#checkout = mkdtempSync(join(this.root, 'checkout-'));
+    for (const name of readdirSync(former).filter((entry) => checkedOut.includes(entry)))
+      renameSync(join(former, name), join(this.#checkout, name));
+    if (former !== this.root) rmSync(former, { recursive: true });
+    this.#initialized.clear();
   }
 
   /** The first of `count` consecutive free ports, which are this app's until it is closed. */
@@ -194,7 +210,7 @@ export class OwnApp {
       await removeObjectsWith(`name=${this.prefix}`);
     } finally {
       releasePorts(this.#taken);
-      rmSync(this.directory, { recursive: true, force: true });
+      rmSync(this.root, { recursive: true, force: true });
     }
   }
 }

@@ -39,7 +39,7 @@ export async function unpackedProject(name: string): Promise<string> {
   const { stdout } = await mustRun('npm', ['pack', '--silent', '--pack-destination', directory], { cwd: repository });
   const archive = join(directory, stdout.trim());
   await mustRun('tar', ['-xzf', archive, '--strip-components=1', '-C', own]);
-  symlinkSync(join(own, 'pgraft_cluster.mjs'), join(modules, '.bin', 'pgraft-cluster'));
+  symlinkSync(join('..', 'pgraft-cluster', 'pgraft_cluster.mjs'), join(modules, '.bin', 'pgraft-cluster'));
   chmodSync(join(own, 'pgraft_cluster.mjs'), 0o755); // as npm does
   writeFileSync(join(directory, 'package.json'), '{ "type": "module", "private": true }');
   return directory;

@@ -1,30 +1,27 @@
 /** A team's app, with its state in an HTTP backend, a store that outlives Docker, and the folders of its checkouts. */
-import { spawn, type ChildProcess } from 'node:child_process';
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { removeObjectsWith } from '../../support/docker-objects.js';
-import { eventually } from '../../support/eventually.js';
 import { OwnApp } from '../../support/own-app.js';
 import { docker, mustRun, type Ended } from '../../support/shell.js';
+import { startBackend, type StateBackend } from '../../support/state-backend.js';
 import { Site } from '../disaster/site.js';
 import type { Folder } from './deal.js';
 import type { Code, Command } from './model.js';
 
-const repository = join(import.meta.dirname, '..', '..', '..');
 const commandDeadline = 600_000;
 const ageKey = await generateIdentity();
 const recipients = [await identityToRecipient(ageKey), await identityToRecipient(await generateIdentity())];
 
 export class Team {
   readonly site: Site;
-  #backend: ChildProcess | undefined;
   #kept = 0;
 
   private constructor(
     readonly app: OwnApp,
     private readonly ports: object,
-    private readonly statePort: number,
+    private readonly backend: StateBackend,
   ) {
     const { directory, prefix, env } = app;
     this.site = new Site(directory, prefix, async (script) => mustRun('bash', ['-c', script], { cwd: directory, env }));
@@ -32,17 +29,11 @@ export class Team {
 
   static async open(): Promise<Team> {
     const app = await OwnApp.open();
-    return new Team(app, await app.clusterPorts(), await app.takePorts());
+    return new Team(app, await app.clusterPorts(), await startBackend(app));
   }
 
-  /** Starts the backend, and connects the store. */
+  /** Connects the store. */
   async prepare(): Promise<void> {
-    const program = ['--import', 'tsx', 'test/hosts/state-server.ts'];
-    const args = ['127.0.0.1', `${this.statePort}`, 'review:reads', 'deploy:writes'];
-    const backend = spawn('node', [...program, ...args], { cwd: repository, stdio: ['ignore', 'pipe', 'inherit'] });
-    this.#backend = backend;
-    Object.assign(this.app.env, { TF_HTTP_USERNAME: 'deploy', TF_HTTP_PASSWORD: 'writes' });
-    await eventually('the backend to listen', () => backend.stdout.readableLength, Boolean, 60_000);
     await this.site.type('A folder');
   }
 
@@ -71,15 +62,12 @@ export class Team {
   }
 
   async close(): Promise<void> {
-    this.#backend?.kill();
+    this.backend.stop();
     await this.app.close();
     await this.site.close();
   }
 
   #write({ nodes, workMem, maxConnections, roles, recipients: count, once }: Code): void {
-    const address = `http://127.0.0.1:${this.statePort}/shop`;
-    const lock = `${address}/lock`;
-    const backend = { address, lockAddress: lock, lockMethod: 'POST', unlockAddress: lock, unlockMethod: 'DELETE' };
     const props = {
       ...this.ports,
       nodes,
@@ -89,7 +77,7 @@ export class Team {
       databases: { shop: { owner: 'app' } },
       ...once,
     };
-    this.app.write(`new cdktf.HttpBackend(stack, ${JSON.stringify(backend)});
+    this.app.write(`${this.backend.code}
       const db = new PgraftCluster(stack, '${this.app.prefix}', ${JSON.stringify(props)});
       db.credentials;
       for (const role of ${JSON.stringify(roles)}) db.credentialsFor(role, 'app');`);

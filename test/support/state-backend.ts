@@ -1,0 +1,37 @@
+/** A remote state with a lock, for a user's app: Terraform's HTTP backend on the loopback. */
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { eventually } from './eventually.js';
+import type { OwnApp } from './own-app.js';
+
+export interface StateBackend {
+  /** Declares the backend in the app's main file. */
+  readonly code: string;
+  stop(): void;
+}
+
+/** The variables of the login that can only read the state. */
+export const reviewerLogin = { TF_HTTP_USERNAME: 'review', TF_HTTP_PASSWORD: 'reads' };
+const deployerLogin = { TF_HTTP_USERNAME: 'deploy', TF_HTTP_PASSWORD: 'writes' };
+
+/** Also gives the app's commands the login that writes. */
+export async function startBackend(app: OwnApp): Promise<StateBackend> {
+  const port = await app.takePorts();
+  const logins = [reviewerLogin, deployerLogin].map((login) => Object.values(login).join(':'));
+  const server = spawn('node', ['--import', 'tsx', 'test/hosts/state-server.ts', '127.0.0.1', `${port}`, ...logins], {
+    cwd: join(import.meta.dirname, '..', '..'),
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const stop = () => void server.kill();
+  try {
+    await eventually('the backend to listen', () => server.stdout.readableLength, Boolean, 60_000);
+  } catch (error) {
+    stop();
+    throw error;
+  }
+  Object.assign(app.env, deployerLogin);
+  const address = `http://127.0.0.1:${port}/shop`;
+  const lock = `${address}/lock`;
+  const config = { address, lockAddress: lock, lockMethod: 'POST', unlockAddress: lock, unlockMethod: 'DELETE' };
+  return { code: `new cdktf.HttpBackend(stack, ${JSON.stringify(config)});`, stop };
+}
