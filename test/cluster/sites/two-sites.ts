@@ -18,7 +18,7 @@ export type SiteName = 'east' | 'west';
 export const otherSite = (site: SiteName): SiteName => (site === 'east' ? 'west' : 'east');
 
 /** Each write says which site took it, in place of the promotion. A primary that knows no leader must try it too. */
-const insert = `
+export const insertWithSite = `
   INSERT INTO writes (id, client, sent_at, promotion_term, server)
   SELECT $1, $2, $3, (SELECT bool_or(address LIKE '%-west-%')::int FROM pgraft_get_nodes()), node_id
   FROM pgraft_get_cluster_status()
@@ -35,12 +35,14 @@ exit $status
 `;
 
 export class TwoSites {
+  /** JavaScript that precedes the clusters in the main file. */
+  preamble = '';
   readonly #props = new Map<SiteName, object>();
 
   private constructor(
     readonly app: OwnApp,
     readonly store: S3Store,
-    private readonly common: Readonly<Record<SiteName, object>>,
+    readonly common: Readonly<Record<SiteName, { readonly postgresPort: number }>>,
   ) {}
 
   /** @param more props of both @param isSealed their backups have a recipient */
@@ -87,7 +89,7 @@ export class TwoSites {
       ([name, own]) =>
         `new PgraftCluster(stack, '${this.prefix(name)}', ${JSON.stringify({ ...this.common[name], ...own })});`,
     );
-    this.app.write(clusters.join('\n'));
+    this.app.write([this.preamble, ...clusters].join('\n'));
   }
 
   async deploy(site: SiteName, props: object): Promise<Ended> {
@@ -200,7 +202,7 @@ export class TwoSites {
       retry: 200,
       loyal: true,
       loyalPace: 500,
-      insert,
+      insert: insertWithSite,
     });
   }
 

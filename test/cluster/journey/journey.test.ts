@@ -1,0 +1,54 @@
+/**
+ * The life of a team's cluster, with a new folder for each step. A step that is run alone (`-t <its title>`), or after
+ * a failed one, gets a new cluster at the stage that it needs.
+ */
+import { afterAll, expect, it, vi } from 'vitest';
+import { showLogsOfFailed } from '../../support/failed-logs.js';
+import { ways } from './stages.js';
+import type { Stage } from './step.js';
+import { steps } from './steps.js';
+import { Team } from './team.js';
+
+// the first step may build the images of 0.2.0
+vi.setConfig({ testTimeout: 15 * 60_000 });
+
+let team: Team | undefined;
+/** Undefined while a step is under way, and after its failure. */
+let reached: Stage | undefined;
+/** Trying these again would take minutes for each step, and show the same. */
+const brokenWays = new Map<unknown, unknown>();
+
+async function teamAt(stage: Stage): Promise<Team> {
+  if (team !== undefined && reached === stage) return team;
+  const cause = ways[stage].map((way) => brokenWays.get(way)).find(Boolean);
+  if (cause !== undefined) throw new Error(`the stage ${stage} could not be set up for an earlier step`, { cause });
+  await team?.close();
+  team = await Team.open();
+  for (const way of ways[stage]) {
+    await way(team).catch((error: unknown) => {
+      brokenWays.set(way, error);
+      throw error;
+    });
+  }
+  return team;
+}
+
+showLogsOfFailed(() => ({ logs: async () => team?.logs() ?? '' }));
+afterAll(async () => {
+  await team?.close();
+});
+
+it.each(steps.map((step) => [step.title, step] as const))('%s', async (_, step) => {
+  const { commands, needs, leaves = needs } = step;
+  const current = await teamAt(needs).finally(() => (reached = undefined));
+  const { sites, clients, succeeded } = current;
+  sites.app.checkOutAgain();
+  succeeded.clear();
+  await step.take(current);
+  expect([...succeeded]).toEqual(expect.arrayContaining([...commands]));
+  if (leaves !== 'nothing') {
+    await clients.expectRows();
+    await Promise.all([clients.expectShop(), sites.awaitStatus(current.serving, 'Cluster is healthy')]);
+  }
+  reached = leaves;
+});

@@ -1,0 +1,36 @@
+/** The step of the commands that only read. */
+import { expect } from 'vitest';
+import { programVersion } from '../../../base/version.mjs';
+import type { TargetGroup } from '../../../scripts/status/prometheus-targets.js';
+import { outcomeOf } from '../../support/declared-roles.js';
+import type { Step } from './step.js';
+
+const whoWhere = "select current_user || ' ' || pg_is_in_recovery()";
+
+export const looking: Step = {
+  title: 'status, url, psql, logs and targets show the cluster',
+  commands: ['status', 'url', 'psql', 'logs', 'targets'],
+  needs: 'serving',
+  async take(team) {
+    const [primary, servers] = [await team.primary(), await team.servers()];
+    expect(JSON.parse(await team.must('status', '--json'))).toMatchObject({
+      healthy: true,
+      version: { cluster: programVersion() },
+      nodes: servers.map((container) => ({ container, postgres: { inRecovery: container !== primary } })),
+      logicalSlots: { lost: [], slots: [{ survives: true }] },
+    });
+
+    // as printed, with the CA in this folder
+    expect(await outcomeOf(await team.must('url', '--session'), whoWhere)).toBe('app false');
+    expect(await outcomeOf(await team.must('url', '--pooler', '--read-only'), whoWhere)).toBe('app true');
+
+    const logged = `do $$ begin raise log 'marked %', 6 * 7; end $$; ${whoWhere}`;
+    expect(await team.must('psql', '--', '-XAtqc', logged)).toBe('postgres false');
+    expect(await team.must('logs', primary, '--tail', '200')).toContain('marked 42');
+
+    const groups = JSON.parse(await team.must('targets')) as TargetGroup[];
+    expect(groups.map(({ labels }) => labels['instance'])).toEqual(servers);
+    for (const target of groups.flatMap(({ targets }) => targets))
+      expect(await (await fetch(`http://${target}/metrics`)).text()).toMatch(/^pgraft_/m);
+  },
+};

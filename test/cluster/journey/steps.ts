@@ -1,0 +1,18 @@
+/** The order of the journey. */
+import { restoreCopy, restoreDatabase } from './backups.js';
+import { edit, firstDeploy, minorRelease, refusals, teardown, upgrade } from './deploys.js';
+import { drill, maintain, switchover } from './leadership.js';
+import { looking } from './looking.js';
+import { recover, reinit, start } from './repairs.js';
+import { rotateKey, rotatePassword, rotateTls } from './secrets.js';
+import { follow, promote, standby } from './sites.js';
+import type { Step } from './step.js';
+
+export const steps: readonly Step[] = [
+  ...[firstDeploy, upgrade, looking, refusals, edit, minorRelease],
+  // before the repairs, the restores and the second site, which must then get the new secrets
+  ...[rotateKey, rotatePassword, rotateTls],
+  ...[switchover, drill, maintain, start, reinit],
+  ...[restoreDatabase, restoreCopy, recover],
+  ...[standby, promote, follow, teardown],
+];

@@ -1,0 +1,15 @@
+import { describe, expect, it } from 'vitest';
+import { commands } from '../../../base/commands.mjs';
+import { steps } from '../../cluster/journey/steps.js';
+
+describe('the journey', () => {
+  it('runs every command on a cluster', () => {
+    const tried = new Set(steps.flatMap((step) => step.commands));
+    expect([...tried].sort()).toEqual(Object.keys(commands).sort());
+  });
+
+  it('keeps one cluster: each step needs what the one before it leaves', () => {
+    const left = steps.map(({ needs, leaves = needs }) => leaves);
+    expect([...steps.map(({ needs }) => needs), 'nothing']).toEqual(['nothing', ...left]);
+  });
+});
