@@ -5,6 +5,7 @@ import { answeringObjects } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
+import { spreadServerRecords } from '../../access/server-records.js';
 import { readSite, writeSite, type Demotion } from '../../access/site.js';
 import { primaryOf, type ClusterView } from '../../access/view.js';
 import { awaitPrimary, findPrimary } from '../../catalog/session.js';
@@ -157,7 +158,8 @@ export class Source {
     const { prefix, docker, clock } = live;
     const demotion = await this.#demotionFor(asker);
     if (demotion !== undefined && demotion.id !== asker.id) throw anotherPromotion(prefix, demotion);
-    if (demotion !== undefined) await this.#unmark(demotion);
+    // an interrupted undo may have removed the record from only a minority
+    await (demotion === undefined ? spreadServerRecords(prefix, docker) : this.#unmark(demotion));
     const view = await report.step(`cluster ${prefix} accepts writes`, async (progress) =>
       settle(openWatch(live, clock), clock, progress),
     );
