@@ -62,7 +62,8 @@ export async function promote(live: Live, request: PromoteRequest, report: Repor
     );
   });
   if (promotion.plan?.kind === 'forced' || promotion.stage === 'confirmed')
-    await writeSite(prefix, docker, { promotion: { ...promotion, isFinished: true } });
+    // the reconciler has admitted the latecomers meanwhile
+    await writeSite(prefix, docker, { promotion: { ...promotion, latecomers: [], isFinished: true } });
   return view;
 }
 
