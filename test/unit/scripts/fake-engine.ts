@@ -1,0 +1,175 @@
+/** The Docker engine of a FakeWorld. It starts no process and opens no connection. */
+import type { ChildProcess } from 'node:child_process';
+import { EventEmitter } from 'node:events';
+import { Socket } from 'node:net';
+import { PassThrough, Writable } from 'node:stream';
+import { clusterLabel, definitionLabel, nodeLabel } from '../../../cluster/topology.js';
+import { reportVariable } from '../../../cluster/report-replicas.js';
+import { holderLabels } from '../../../scripts/access/protection.js';
+import type { Transport } from '../../../scripts/access/transport.js';
+import { messageOf } from '../../../scripts/lib/errors.js';
+import type { Ended } from '../../../scripts/lib/shell.js';
+import { archiveIn, Failure, type FakeServer } from './fake-site.js';
+import { execute, infoOf, packages, passwords } from './fake-site-node.js';
+import { decideUpgrade, takeStep } from './fake-site-upgrade.js';
+import type { FakeWorld } from './fake-world.js';
+
+const silence = { exitCode: 126, stderr: 'OCI runtime failed' };
+
+export function transportOf(world: FakeWorld): Transport {
+  return {
+    async run(args, { input = '' }) {
+      await world.arrive();
+      const usual = { exitCode: 0, signal: null, stdout: '', stderr: '', duration: 1 };
+      try {
+        const given = docker(world, args, input);
+        return { ...usual, ...(typeof given === 'string' ? { stdout: given } : given) };
+      } catch (error) {
+        if (error instanceof Failure) return { ...usual, exitCode: 1, stderr: `pgraft-node: ${error.message}` };
+        throw error;
+      }
+    },
+    async list(prefix) {
+      await world.arrive();
+      const { servers, cluster } = world.site(prefix);
+      return {
+        inspected: JSON.stringify(servers.filter(({ condition }) => condition !== 'removed').map(inspect)),
+        volumes: servers.map(({ node }) => node.volume),
+        networks: [[cluster.network, 'id', prefix]],
+      };
+    },
+    spawn(args) {
+      if (args[0] === 'exec') return session(world, world.server(args[2]));
+      return args.includes('--name') ? lock() : storeReader(world, args);
+    },
+    // it declines TLS; FakeWorld answers for pg
+    connect() {
+      const socket = new Socket();
+      socket.write = () => {
+        queueMicrotask(() => socket.emit('data', Buffer.from('N')));
+        return true;
+      };
+      return socket;
+    },
+  };
+}
+
+function inspect({ node, condition, site: { cluster } }: FakeServer) {
+  const { id, container, postgresPort, reportReplica } = node;
+  const Labels = {
+    [clusterLabel]: cluster.prefix,
+    [nodeLabel]: String(id),
+    [definitionLabel]: cluster.definitions[id],
+  };
+  const since = '2026-01-02T03:04:05Z';
+  return {
+    Id: container,
+    Name: `/${container}`,
+    State: { Status: condition === 'stopped' ? 'exited' : 'running', StartedAt: since, FinishedAt: since },
+    Config: { Image: cluster.server.image, Labels, Env: reportReplica ? [`${reportVariable}=yes`] : [] },
+    HostConfig: { PortBindings: { '5432/tcp': [{ HostIp: '127.0.0.1', HostPort: String(postgresPort) }] } },
+    NetworkSettings: { Networks: { [cluster.network]: { NetworkID: 'id' } } },
+  };
+}
+
+function docker(world: FakeWorld, args: readonly string[], input: string): string | Partial<Ended> {
+  const [verb, ...rest] = args;
+  const after = (option: string) => args[args.indexOf(option) + 1] ?? '';
+  if (verb === 'exec') {
+    const server = world.server(rest[1]);
+    if (server.condition === 'running') return execute(world, server, rest.slice(2), input);
+    if (server.condition === 'silent') return silence;
+    const cause = server.condition === 'stopped' ? 'container it is not running' : 'No such container: it';
+    return { exitCode: 1, stderr: `Error response from daemon: ${cause}` };
+  }
+  if (verb === 'start' || verb === 'stop') {
+    for (const server of rest.map((name) => world.server(name)))
+      world.change(server, `docker ${verb}`, () => (server.condition = verb === 'start' ? 'running' : 'stopped'));
+    return '';
+  }
+  if (verb === 'version' || verb === 'image' || verb === 'volume') return '';
+  if (verb === 'ps' && !after('--filter').includes(holderLabels.prefix)) return '';
+  if (verb === 'ps') return [...world.holders].map(([name, volume]) => `${name}\trunning\t\t${volume}\t`).join('\n');
+  if (verb === 'rm') {
+    for (const name of rest) world.holders.delete(name);
+    return '';
+  }
+  if (verb !== 'run') throw world.unknown(`docker ${args.join(' ')}`);
+  if (args.includes('--detach')) {
+    world.holders.set(after('--name'), /source=([^,]+)/.exec(after('--mount'))?.[1] ?? '');
+    return '';
+  }
+  if (args.includes('rehearse')) return world.rehearse();
+  if (!args.includes('--volume')) return packages;
+  const server = world.server(after('--volume').split(':')[0]);
+  const program = args.includes('--entrypoint') ? after('--entrypoint') : 'pgraft-node';
+  const command = args.slice(args.findIndex((arg) => arg.startsWith('postgres-pgraft:')) + 1);
+  return server.condition === 'silent' ? silence : execute(world, server, [program, ...command], input);
+}
+
+function childOf(stdin: Writable, kill: () => void) {
+  return Object.assign(new EventEmitter(), { stdin, stdout: new PassThrough(), stderr: new PassThrough(), kill });
+}
+
+/** The container that is the cluster's lock. */
+function lock(): ChildProcess {
+  const child = childOf(new PassThrough().resume(), () => undefined);
+  child.stdin.on('finish', () => child.emit('close'));
+  child.stdout.write('held\n');
+  return child as unknown as ChildProcess;
+}
+
+/** A temporary container that reads the backup store. */
+function storeReader(world: FakeWorld, args: readonly string[]): ChildProcess {
+  const read = (input: string) => {
+    if (args.includes('list-passwords')) return Object.values(passwords);
+    if (args.includes('list-archive')) return [infoOf(world.archive(archiveIn(input)))];
+    const archives = [...world.archives.keys()]
+      .filter((name) => !world.lost.has(name))
+      .map((name) => `${name} ${'0'.repeat(24)}-`);
+    const files = [...world.storeFiles].map(([name, text]) => `${name} ${Buffer.from(text).toString('base64')}`);
+    return [...archives, ...files].filter((line) => line.startsWith(`${args.at(-1) ?? ''}-`));
+  };
+  const write = (input: Buffer) => {
+    const { storeProblem } = world;
+    child.stdout.end(storeProblem === undefined ? `${read(input.toString()).join('\n')}\n` : '');
+    child.stderr.end(storeProblem === undefined ? '' : `pgraft-node: ${storeProblem}\n`);
+    setImmediate(() => child.emit('close', storeProblem === undefined ? 0 : 1, null));
+  };
+  const child = childOf(new Writable({ write }), () => undefined);
+  return child as unknown as ChildProcess;
+}
+
+/** `pgraft-node upgrade session`. */
+function session(world: FakeWorld, server: FakeServer): ChildProcess {
+  const close = () => {
+    if (child.stdout.writableEnded) return;
+    child.stdout.end();
+    decideUpgrade(server, 'abandon');
+    world.advance();
+  };
+  const archive = () => {
+    if (server.archive !== undefined) world.archive(server.archive).end = server.wal;
+  };
+  const answer = async (words: readonly string[]) => {
+    try {
+      await world.arrive();
+      if (child.stdout.writableEnded) return;
+      const output = world.change(server, `session ${words[0] ?? ''}`, () => {
+        if (server.condition !== 'running') throw new Error('the connection has ended');
+        return takeStep(server, words, archive);
+      });
+      child.stdout.write(`ok ${output}\n`);
+    } catch (error) {
+      if (error instanceof Failure) child.stdout.write(`failed ${messageOf(error)}\n`);
+      else close();
+    }
+  };
+  const write = (input: Buffer, _encoding: string, done: () => void) => {
+    const [line = ''] = input.toString().split('\n');
+    if (line !== 'ping') void answer(line.split(' '));
+    done();
+  };
+  const child = childOf(new Writable({ write }), close);
+  return child as unknown as ChildProcess;
+}
