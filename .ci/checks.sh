@@ -6,6 +6,8 @@ readonly pidfile=.pgraft/dockerd.pid
 passed=0
 failed=0
 failures=()
+# of the first check that has failed, with the servers' logs if it is a test
+first_error=
 # the lines of test/tiers/changed/run.ts; without them, every check runs
 plan=
 
@@ -13,8 +15,8 @@ is_chosen() {
     [[ -z $plan ]] || grep -qxF -- "check $1" <<<"$plan"
 }
 
-# check <name> <command...>: run one check if it is chosen, and go on whatever it says
-check() {
+# streamed_check <name> <command...>: run one check if it is chosen, and go on whatever it says
+streamed_check() {
     local name=$1
     shift
     is_chosen "$name" || return 0
@@ -27,13 +29,33 @@ check() {
     fi
 }
 
+# check <name> <command...>: the same for a short check, whose error the summary repeats
+check() {
+    streamed_check "$1" keeping_error "$@"
+}
+
+# keeping_error <name> <command...>: not through a pipe, since the command may wait for a child of this shell
+keeping_error() {
+    local name=$1 output status=0
+    shift
+    output=$(mktemp)
+    "$@" >"$output" 2>&1 || status=$?
+    cat "$output"
+    if ((status != 0)) && [[ -z $first_error ]]; then
+        first_error=$(echo "first error: $name" && tail -n 40 "$output" | cut -c 1-400)
+    fi
+    rm -f "$output"
+    return "$status"
+}
+
 # run_tests <name> <command...>: every test is a check of its own. One that was skipped or retried has failed.
 run_tests() {
-    local name=$1 status=0 tally tests_passed=0 tests_failed=0 start=$SECONDS
+    local name=$1 status=0 tally report tests_passed=0 tests_failed=0 start=$SECONDS
     shift
     printf '\n== %s\n' "$name"
     tally=$(mktemp)
-    PGRAFT_TEST_TALLY=$tally "$@" || status=$?
+    report=$(mktemp)
+    PGRAFT_TEST_TALLY=$tally PGRAFT_TEST_FAILURE=$report "$@" || status=$?
     if [[ -s $tally ]]; then
         read -r tests_passed tests_failed <"$tally"
     elif ((status == 0)); then
@@ -45,6 +67,12 @@ run_tests() {
     passed=$((passed + tests_passed))
     failed=$((failed + tests_failed))
     ((tests_failed == 0)) || failures+=("$name")
+    if ((tests_failed > 0)) && [[ -z $first_error ]]; then
+        first_error=$(<"$report")
+        # a campaign, or a Vitest that did not get to its report
+        : "${first_error:=first error: $name ended with status $status; see above \"== $name took\"}"
+    fi
+    rm -f "$report"
     printf '== %s took %d s\n' "$name" $((SECONDS - start))
 }
 
@@ -84,6 +112,7 @@ stop_engine() {
 
 summary() {
     printf '\n'
+    [[ -z $first_error ]] || printf '%s\n\n' "$first_error"
     ((failed == 0)) || printf 'failed: %s\n' "${failures[@]}"
     printf '%d passed, %d failed\n' "$passed" "$failed"
     ((failed == 0))
@@ -95,7 +124,8 @@ run_checks() {
     before=$(owner_of_engine)
     # shellcheck disable=SC2064 # the owner as it is now
     trap "stop_engine '$before'" EXIT
-    check 'setup' node setup.mjs
+    # nothing runs after a failed setup, so its error ends the output
+    streamed_check 'setup' node setup.mjs
     if ((failed == 0)); then
         "$@"
     fi

@@ -3,6 +3,7 @@ import { clusterLabel } from '../../cluster/topology.js';
 import { holderLabels } from '../../scripts/access/protection.js';
 import { lockLabel } from '../../scripts/operations/machines/lock-container.js';
 import { eventually } from './eventually.js';
+import { keepLogOfRemoved, linesOfLog } from './server-logs.js';
 import { dockerLines, run } from './shell.js';
 
 const kinds = [
@@ -38,7 +39,10 @@ export async function holdersOf(prefix: string): Promise<string[]> {
  */
 export async function removeObjectsWith(filter: string): Promise<void> {
   const holders = filter.replace(`label=${clusterLabel}=`, `label=${holderLabels.prefix}=`);
-  if (holders !== filter) await removeObjectsWith(holders);
+  if (holders !== filter) {
+    await keepLogsOf(filter);
+    await removeObjectsWith(holders);
+  }
   for (const { list, remove } of kinds)
     await removeListed(remove, async () => dockerLines(...list, '--filter', filter));
 }
@@ -54,6 +58,13 @@ export async function removeAbandonedObjects(): Promise<void> {
 export function isAbandoned(name: string): boolean {
   const pid = /^pg(?:test|f)-(\d+)-/.exec(name)?.[1];
   return pid !== undefined && !isRunning(Number(pid));
+}
+
+/** Whatever Docker answers: the removal after it waits for an engine that is away. */
+async function keepLogsOf(filter: string): Promise<void> {
+  const { stdout } = await run('docker', ['ps', '--all', '--filter', filter, '--format', '{{.Names}}']);
+  for (const name of stdout.split('\n').filter(Boolean))
+    keepLogOfRemoved(name, (await run('docker', ['logs', '--tail', String(linesOfLog), name])).output);
 }
 
 /** Tests that begin side by side remove the same things: what Docker refuses since another one is at it is looked at again. */

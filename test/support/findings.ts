@@ -1,5 +1,6 @@
 /** What the containers of a test file have said of memory errors and undefined behaviour, until the file ends: find-none.ts. */
 import { spawnSync } from 'node:child_process';
+import { keepLogOfRemoved } from './server-logs.js';
 
 const finding =
   /AddressSanitizer|UndefinedBehaviorSanitizer|runtime error: |buffer overflow detected|stack smashing detected/;
@@ -23,8 +24,12 @@ export function searchForFinding(container: string, said: string): void {
 export function searchLogForFinding(container: string, engine: readonly string[] = []): void {
   const options = { encoding: 'utf8', timeout: 60_000, maxBuffer: 512 * 1024 * 1024 } as const;
   const { error, stdout, stderr } = spawnSync('docker', [...engine, 'logs', container], options);
-  if (error === undefined) searchForFinding(container, stdout + stderr);
-  else found.push(`${container}: its log could not be read: ${error.message}`);
+  if (error === undefined) {
+    searchForFinding(container, stdout + stderr);
+    keepLogOfRemoved(container, stdout + stderr);
+  } else {
+    found.push(`${container}: its log could not be read: ${error.message}`);
+  }
 }
 
 /** Of all containers of this test file so far. */

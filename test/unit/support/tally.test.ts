@@ -1,26 +1,13 @@
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { run } from '../../support/shell.js';
-
-const root = join(import.meta.dirname, '..', '..', '..');
+import { describe, expect, it } from 'vitest';
+import { ours, runVitest } from './child-vitest.js';
 
 /** Runs a real Vitest on one test that passes and on `tests`. */
 async function tallied(tests: string, env: Readonly<Record<string, string>> = {}) {
-  const directory = mkdtempSync(join(tmpdir(), 'pgraft-tally-'));
-  onTestFinished(() => {
-    rmSync(directory, { recursive: true });
-  });
-  const tally = JSON.stringify(join(root, 'test/tiers/tally.ts'));
-  const config = `import { Tally } from ${tally};\nexport default { test: { globals: true, reporters: [new Tally()] } };`;
-  writeFileSync(join(directory, 'vitest.config.mjs'), config);
-  writeFileSync(join(directory, 'one.test.mjs'), `test('passes', () => {});\n${tests}`);
-  symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
-  const file = join(directory, 'tally');
-  const variables = { PATH: process.env['PATH'], PGRAFT_TEST_TALLY: file, PGRAFT_TEST_SEED: '7', ...env };
-  const ended = await run('node_modules/.bin/vitest', ['run'], { cwd: directory, env: variables });
-  return { ...ended, counts: () => readFileSync(file, 'utf8') };
+  const config = `import { Tally } from ${ours('tiers/tally.ts')};
+    export default { test: { globals: true, reporters: [new Tally()] } };`;
+  const files = { 'vitest.config.mjs': config, 'one.test.mjs': `test('passes', () => {});\n${tests}` };
+  const ended = await runVitest(files, { PGRAFT_TEST_TALLY: 'tally', PGRAFT_TEST_SEED: '7', ...env });
+  return { ...ended, counts: () => ended.read('tally') };
 }
 
 describe('the last line of a run', () => {
