@@ -18,6 +18,8 @@ export interface Case {
   readonly lasts?: number;
   /** Seconds. */
   readonly limit: Limits;
+  /** Seconds until the deposed server streams again. @default - none is promised */
+  readonly back?: Limits;
   /** The primary stays. */
   readonly harmless?: boolean;
   /** The server is alive again without being healed: its way back begins with the fault. */
@@ -31,15 +33,16 @@ export interface Case {
 const noticed: Limits = { median: 0.2, p99: 0.8 };
 const asked: Limits = { median: 0.15, p99: 0.4 };
 const silent: Limits = { median: 2.2, p99: 3 };
+const back: Limits = { p99: 15 };
 
 export const cases: readonly Case[] = [
-  { name: 'kill', what: 'docker kill of the primary', fault: (_, primary) => kill(primary), limit: noticed },
+  { name: 'kill', what: 'docker kill of the primary', fault: (_, primary) => kill(primary), limit: noticed, back },
   {
-    ...{ name: 'postmaster', what: "kill -9 of the primary's postmaster", limit: noticed },
+    ...{ name: 'postmaster', what: "kill -9 of the primary's postmaster", limit: noticed, back },
     fault: (_, primary) => killProcess(primary, 'postmaster'),
     healsItself: true,
   },
-  { name: 'stop', what: 'docker stop of the primary', fault: (_, primary) => stop(primary), limit: noticed },
+  { name: 'stop', what: 'docker stop of the primary', fault: (_, primary) => stop(primary), limit: noticed, back },
   {
     ...{ name: 'switchover', what: 'switchover', limit: asked },
     fault: (site, primary) => request('switchover', async () => site.switchover(primary)),
@@ -55,10 +58,10 @@ export const cases: readonly Case[] = [
     ours: true,
   },
   {
-    ...{ name: 'disconnect', what: 'docker network disconnect of the primary', limit: silent },
+    ...{ name: 'disconnect', what: 'docker network disconnect of the primary', limit: silent, back: { p99: 20 } },
     fault: (site, primary) => disconnect(site, primary),
   },
-  { name: 'pause', what: 'docker pause of the primary', fault: (_, primary) => pause(primary), limit: silent },
+  { name: 'pause', what: 'docker pause of the primary', fault: (_, primary) => pause(primary), limit: silent, back },
   {
     ...{ name: 'standby', what: 'docker kill of a standby for 2 s', limit: { median: 0.05, p99: 0.2 } },
     fault: (site, primary) => kill(...others(site, primary).slice(0, 1)),

@@ -37,6 +37,7 @@ export async function measureCase(
     what: `${what}: alive again to streaming`,
     unit: 's',
     values: measured.map(({ rejoin }) => rejoin),
+    ...(limited && one.back !== undefined ? { limit: one.back } : {}),
   };
   return [gaps, rejoins];
 }
