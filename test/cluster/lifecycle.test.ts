@@ -1,5 +1,5 @@
 /** The one real cluster of `npm test`, from its deploy to its destroy. The other tiers go into each step. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFailed } from 'vitest';
 import { backupsVolume, nodeName } from '../../cluster/topology.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { removeObjectsWith } from '../support/docker-objects.js';
@@ -12,7 +12,7 @@ import { WriteLoad } from '../support/write-load.js';
 import { findStale } from '../support/write-record.js';
 
 const size = { nodes: 3, meaning: '3 of 3 servers up' };
-/** Milliseconds, as in test/faults/failover.test.ts. */
+/** Milliseconds. The only time to which the gate holds the product; the benchmarks have the others. */
 const failoverLimit = 3_000;
 const deadline = 60_000;
 /** On a fresh machine this hook builds the image. */
@@ -72,6 +72,11 @@ describe('a cluster of three with backups', () => {
     const killed = await project.primary();
     const byAnother = async () =>
       Promise.resolve(writing.acknowledgedWrites().find(({ server }) => nodeName(server) !== killed));
+    // after a failure, the restore needs all servers and no writer
+    onTestFailed(async () => {
+      await writing.end();
+      await docker('start', project.container(killed));
+    });
     await Promise.all([
       happensWithin('another server acknowledges', failoverLimit, byAnother),
       docker('kill', project.container(killed)),

@@ -1,12 +1,12 @@
 /** R37: the status and the metrics know whether the standbys reach each other. */
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { failoverSafety } from '../../scripts/status/failover.js';
 import { problemsOf } from '../../scripts/status/health.js';
 import { remarksOf } from '../../scripts/status/remarks.js';
 import { eventually } from '../support/eventually.js';
+import { shareServers } from '../support/shared-servers.js';
 import { FaultCluster, type FaultServer } from './fault-cluster.js';
 import { pictureIsComplete } from './picture.js';
-import { saveLogsOfFailed } from './saved-logs.js';
 import { openScripts, type Scripts } from './scripts-on.js';
 import { blockStreaming, partition } from './verbs/network.js';
 import { whole } from './verify.js';
@@ -20,18 +20,16 @@ let primary: FaultServer;
 let one: FaultServer;
 let other: FaultServer;
 
-beforeAll(async () => {
-  cluster = await FaultCluster.form(3, { settings: "shared_buffers = '32MB'\nlog_connections = on" });
+shareServers(async ({ own, atEnd }) => {
+  cluster = own(await FaultCluster.form(3, { settings: "shared_buffers = '32MB'\nlog_connections = on" }));
   scripts = openScripts(cluster);
+  atEnd(() => {
+    scripts.close();
+  });
   await whole(cluster, 120_000);
   formed = new Date();
   primary = await cluster.primary();
   [one, other] = cluster.others(primary) as [FaultServer, FaultServer];
-});
-saveLogsOfFailed('apart', () => cluster);
-afterAll(() => {
-  scripts.close();
-  cluster.remove();
 });
 
 const metrics = async () =>

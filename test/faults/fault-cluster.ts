@@ -1,5 +1,6 @@
 /** A cluster of its own to break: servers in containers without Terraform, formed in seconds, asked without blocking the load. */
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type pg from 'pg';
 import { addressOf, portsInside, type Endpoint } from '../../cluster/endpoints.js';
@@ -15,6 +16,7 @@ import {
 } from '../support/node-container.js';
 import { queryOnce } from '../support/query.js';
 import { releasePorts, takePorts } from '../support/ports.js';
+import { logTail } from '../support/server-logs.js';
 import { docker, mustRun } from '../support/shell.js';
 import { encrypted, type Login } from '../support/primary-connection.js';
 import { backupsVolume, clusterLabel, nodeLabel, nodeName } from '../../cluster/topology.js';
@@ -327,6 +329,14 @@ export class FaultCluster {
       // a container that is gone must not cost the logs of the others
       writeFileSync(join(directory, `${server.name}.log`), await server.log().catch(String));
     }
+  }
+
+  /** The end of each server's log, and the directory in which the whole logs are kept. */
+  async logs(about = 'faults'): Promise<string> {
+    const directory = mkdtempSync(join(tmpdir(), `pgraft-${about}-`));
+    await this.saveLogs(directory);
+    const tails = this.servers.map(({ name }) => logTail(name, readFileSync(join(directory, `${name}.log`), 'utf8')));
+    return [...tails, `--- logs of all servers: ${directory}`].join('\n');
   }
 
   /** Containers, volumes and network, in whatever state they are. */

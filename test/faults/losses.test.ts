@@ -1,11 +1,11 @@
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { problemsOf } from '../../scripts/status/health.js';
 import { byDepth } from '../support/depth.js';
-import { eventually } from '../support/eventually.js';
+import { eventually, wide } from '../support/eventually.js';
 import { sample } from '../support/sample.js';
+import { shareServers } from '../support/shared-servers.js';
 import { WriteLoad } from '../support/write-load.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
-import { saveLogsOfFailed } from './saved-logs.js';
 import { openScripts, type Scripts } from './scripts-on.js';
 import { lose, losses, type Loss } from './verbs/losses.js';
 import { verify, whole } from './verify.js';
@@ -27,18 +27,14 @@ describe('R4: in a cluster of three that is written to,', () => {
   let cluster: FaultCluster;
   let load: WriteLoad;
 
-  beforeAll(async () => {
-    cluster = await FaultCluster.form(3);
-    await whole(cluster, 60_000);
+  shareServers(async ({ own, atEnd }) => {
+    cluster = own(await FaultCluster.form(3));
+    await whole(cluster, wide);
     load = await WriteLoad.begin({ endpoints: cluster.endpoints, login: application, loyal: true, pace });
+    atEnd(async () => load.end());
   });
-  saveLogsOfFailed('losses', () => cluster);
   afterEach(async () => {
     expect(await verify(cluster, load, recovery)).toMatchObject({ lost: [], stale: [], stuck: undefined });
-  });
-  afterAll(async () => {
-    await load.end();
-    cluster.remove();
   });
 
   it.each(ofStandby)("a standby's lost %s is mended without a hand, under another incarnation", async (loss) => {
@@ -62,19 +58,17 @@ describe('R4: in a cluster of three that is written to,', () => {
 describe.each([1, 3])('the last resort, in a cluster of %i', (nodes) => {
   let cluster: FaultCluster;
   let scripts: Scripts;
-  let load: WriteLoad | undefined;
+  let load: WriteLoad;
 
-  beforeAll(async () => {
-    cluster = await FaultCluster.form(nodes);
+  shareServers(async ({ own, atEnd }) => {
+    cluster = own(await FaultCluster.form(nodes));
     scripts = openScripts(cluster);
-    await whole(cluster, 60_000);
+    atEnd(() => {
+      scripts.close();
+    });
+    await whole(cluster, wide);
     load = await WriteLoad.begin({ endpoints: cluster.endpoints, login: application, loyal: true, pace });
-  });
-  saveLogsOfFailed('losses', () => cluster);
-  afterAll(async () => {
-    await load?.end();
-    scripts.close();
-    cluster.remove();
+    atEnd(async () => load.end());
   });
 
   /** Servers of which no majority is whole any more; the survivor has what was acknowledged, as a standby at least. */
@@ -86,21 +80,19 @@ describe.each([1, 3])('the last resort, in a cluster of %i', (nodes) => {
   });
 
   it('is named by status, refuses a server that is behind, and goes on with every row that the newest data has', async () => {
-    const written = load;
-    if (written === undefined) throw new Error('it was begun');
     const survivor = await cluster.primary();
     await eventually(
       'some rows',
-      () => written.acknowledged,
+      () => load.acknowledged,
       (count) => count > 100,
-      10_000,
+      wide,
     );
     const lost = lostServers(survivor);
     await Promise.all(
       lost.map(async (server, index) => happen(server, cluster, index === 0 ? 'Raft directory' : 'data directory')),
     );
     const named = async () => problemsOf(await scripts.view())[0] ?? 'nothing is wrong';
-    await eventually('status to name the command', named, (said) => said.includes('npm run recover'), 30_000);
+    await eventually('status to name the command', named, (said) => said.includes('npm run recover'), wide);
     expect(await scripts.plan()).toMatchObject({ kind: 'stop', reason: expect.stringContaining('newest') as string });
     expect(await scripts.plan(survivor)).toMatchObject({ kind: 'recover' });
     // with the same data to the last byte either may be named
@@ -110,7 +102,7 @@ describe.each([1, 3])('the last resort, in a cluster of %i', (nodes) => {
     }
     const before = (await survivor.exec('pgraft-node', 'position')).match(/^raft_term=(\d+)$/m)?.[1];
     await scripts.recover(survivor);
-    expect(await verify(cluster, written, recovery)).toMatchObject({ lost: [], stale: [], stuck: undefined });
+    expect(await verify(cluster, load, recovery)).toMatchObject({ lost: [], stale: [], stuck: undefined });
     expect((await survivor.status()).current_term).toBeGreaterThan(Number(before));
     const [event] = await survivor.query<{ event_type: string }>(
       "SELECT event_type FROM pgraft_get_events() WHERE event_type = 'recovered'",

@@ -1,6 +1,7 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { remarksOf } from '../../scripts/status/remarks.js';
 import { eventually } from '../support/eventually.js';
+import { shareServers } from '../support/shared-servers.js';
 import { checkpointAll, diverge } from './diverge.js';
 import { FaultCluster, type FaultServer } from './fault-cluster.js';
 import {
@@ -14,7 +15,6 @@ import {
   settings,
   switchOver,
 } from './newer-pages.js';
-import { saveLogsOfFailed } from './saved-logs.js';
 import { openScripts, type Scripts } from './scripts-on.js';
 import { becomesTrue, setOn } from './standby/own-cluster.js';
 import { failCheckpoints } from './verbs/checkpoints.js';
@@ -24,17 +24,21 @@ import { whole } from './verify.js';
 let cluster: FaultCluster;
 let scripts: Scripts;
 
-beforeAll(async () => {
-  cluster = await FaultCluster.form(3, { settings });
-  scripts = openScripts(cluster);
-  await whole(cluster, deadline);
-  await createAccounts(await cluster.primary());
-});
-saveLogsOfFailed('new-primary', () => cluster);
-afterAll(() => {
-  cluster.remove();
-  scripts.close();
-});
+shareServers(
+  async ({ own, atEnd }) => {
+    cluster = own(await FaultCluster.form(3, { settings }));
+    scripts = openScripts(cluster);
+    atEnd(() => {
+      scripts.close();
+    });
+    await whole(cluster, deadline);
+    await createAccounts(await cluster.primary());
+  },
+  async () => {
+    for (const server of cluster.servers) await start(server);
+    await whole(cluster, deadline);
+  },
+);
 
 const remarks = async () => remarksOf(await scripts.view()).join('\n');
 
@@ -76,7 +80,7 @@ describe('a primary that has not finished its first checkpoint', () => {
     expect(await remarks()).toContain(`${promoted.container} has not finished its first checkpoint`);
   });
 
-  it('R48: admits no application until it has replayed its own WAL, through any restart', async () => {
+  it('R48: admits no application until it has replayed its own WAL, through any restart, whereas its standby opens before', async () => {
     // Without a primary nothing ends this delay, so replay stays where PostgreSQL opens.
     for (const server of [promoted, standby]) await setOn(server, 'recovery_min_apply_delay', '1h');
     await kill(...cluster.others(promoted).filter((server) => server !== standby)).inject();
@@ -106,9 +110,7 @@ describe('a primary that has not finished its first checkpoint', () => {
     await becomesTrue(promoted, 'true', deadline);
     expect(await countAccounts(promoted)).toBe(accounts);
     await inApp(promoted, 'TABLE delayed');
-  });
 
-  it('R48: whereas its standby opens before it has replayed all', async () => {
     await kill(promoted).inject();
     await start(standby);
     await becomesTrue(standby, isDelayed, deadline);

@@ -1,19 +1,15 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
+import { shareServers } from '../support/shared-servers.js';
 import { readAbandonedCommit, undeleted } from './abandoned-commit.js';
 import { FaultCluster } from './fault-cluster.js';
-import { saveLogsOfFailed } from './saved-logs.js';
 import { acknowledged, rewindUnreplayedWal, sqlIn } from './unreplayed-wal.js';
 import { whole } from './verify.js';
 
 let cluster: FaultCluster;
 
-beforeAll(async () => {
-  cluster = await FaultCluster.form(5);
+shareServers(async ({ own }) => {
+  cluster = own(await FaultCluster.form(5));
   await whole(cluster, 120_000);
-});
-saveLogsOfFailed('unreplayed-wal', () => cluster);
-afterAll(() => {
-  cluster.remove();
 });
 
 it('R19: a standby that has read an abandoned commit has every acknowledged row, and the primary is rewound', async () => {

@@ -1,7 +1,7 @@
 /** From empty hosts to a cluster and back, in an unchanged checkout. The tests follow each other. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFailed } from 'vitest';
 import { depth } from '../support/depth.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
@@ -33,14 +33,14 @@ afterAll(async () => {
   await operator.close();
 });
 
-describe('a deploy makes nothing, and names within 30 s', () => {
+describe('a deploy makes nothing, and names, at the full depth within 30 s,', () => {
   /** @returns what it has said */
   async function refusal(chosen = hosts): Promise<string> {
     const env = { PGRAFT_HOSTS: words(chosen) };
     const { status, output, milliseconds } = await operator.run(['node', 'scripts/run.mjs', 'start'], { env });
     expect(status, output).toBe(1);
     expect(output).not.toMatch(stackTrace);
-    expect(milliseconds, output).toBeLessThan(30_000);
+    if (depth === 'full') expect(milliseconds, output).toBeLessThan(30_000);
     expect(await objectsOn(rig.hosts)).toEqual([]);
     for (const host of rig.hosts) expect(await host.docker('images', '--quiet')).toBe('');
     return output;
@@ -134,6 +134,12 @@ describe('three empty hosts behind the firewall of the guide', () => {
   it("lose no write when the primary's machine dies, and take it back", async () => {
     application = await Application.begin(rig, url);
     const dead = await application.primary();
+    const { load } = application;
+    // after a failure, the destroy needs all machines
+    onTestFailed(async () => {
+      await load.end();
+      await dead.powerOn();
+    });
     await dead.powerOff();
     expect(await application.primary()).not.toBe(dead);
     const degraded = await operator.npm('status');

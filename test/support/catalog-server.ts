@@ -8,7 +8,9 @@ import { passwordOf } from '../../scripts/catalog/passwords.js';
 import { queryAt } from '../../scripts/catalog/session.js';
 import { outcomeOf, type Ask } from './declared-roles.js';
 import { eventually } from './eventually.js';
+import { showLogsOfFailed } from './failed-logs.js';
 import { ensureImage } from './image.js';
+import { logTail } from './server-logs.js';
 import { docker, run } from './shell.js';
 
 const key = 'the-superusers';
@@ -43,6 +45,7 @@ export function useCatalogServer(name: string, { image = ensureImage, settings =
     await query(`create role app login password '${byHand}'`);
     await query('create database app owner app');
   });
+  showLogsOfFailed(() => ({ logs: async () => logTail(container, (await run('docker', ['logs', container])).output) }));
   afterAll(async () => {
     await run('docker', ['rm', '--force', '--volumes', container]);
   });

@@ -5,6 +5,8 @@ import { found, notYet, waitUntil } from '../../scripts/lib/wait.js';
 const probeLimit = 400;
 /** Milliseconds, where what is looked for must not be found late. */
 export const closely = 75;
+/** Milliseconds, where the result counts and not its time: more than a busy machine needs. Limits belong in bench/. */
+export const wide = 60_000;
 
 /**
  * Look until what is seen is accepted.

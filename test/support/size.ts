@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { majority, synchronousCount } from '../../cluster/quorum.js';
 import { nodeName } from '../../cluster/topology.js';
 import type { ClusterProject } from './cluster-project.js';
-import { happensWithin } from './eventually.js';
+import { eventually, wide } from './eventually.js';
 import type { Ended } from './shell.js';
 
 export interface Size {
@@ -54,7 +54,7 @@ export async function expectReplication(project: ClusterProject, { nodes }: Size
   for (const name of standbys) {
     const applied = async () =>
       (await project.sql(name, `select pg_last_wal_replay_lsn() >= '${lsn}'::pg_lsn`)) === 't';
-    await happensWithin(`${name} has applied the write`, 15_000, applied);
+    await eventually(`${name} to apply the write`, applied, Boolean, wide);
     expect(await project.sql(name, 'table sized')).toBe('42');
   }
   const { stdout } = await project.npm('url');

@@ -1,5 +1,7 @@
 /** Silent, slow or garbled unauthenticated clients are limited in number and time, counted, and rarely logged. */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
+import { wide } from '../../support/eventually.js';
+import { shareServers } from '../../support/shared-servers.js';
 import { leading, MemberGroup, type MemberStatus } from './member-group.js';
 
 /** As in net/transport/transport_private.h and core/refusals.h. */
@@ -7,14 +9,17 @@ const most = 64;
 const mostOfHost = 16;
 const patience = 2_000;
 const mostLines = 17;
+const logInterval = 10_000;
 
 describe('unauthenticated clients at the port of a member', () => {
   let group: MemberGroup;
   let before: MemberStatus;
+  let formed: number;
   const member = () => group.member(1);
 
-  beforeAll(async () => {
-    group = await MemberGroup.create(2);
+  shareServers(async ({ own }) => {
+    group = own(await MemberGroup.create(2, undefined, [], wide));
+    formed = (await member().status()).now;
     await member().shows('a lease', ({ lease }) => lease > 0);
     member().tell('promote');
     await member().shows(
@@ -22,11 +27,7 @@ describe('unauthenticated clients at the port of a member', () => {
       ({ heartbeat, connected }) => heartbeat.promotion !== 0 && connected === 1,
     );
   });
-  afterAll(() => {
-    group.remove();
-  });
-  afterEach(async ({ task }) => {
-    if (task.result?.state === 'fail') for (const { id, said } of group.members) console.error(`node ${id}:`, said);
+  afterEach(async () => {
     expect(await member().status()).toMatchObject({ role: leading, term: 1, connected: 1, suspicions: 0, errors: 0 });
   });
 
@@ -59,7 +60,6 @@ describe('unauthenticated clients at the port of a member', () => {
       const { atOnce, later, last } = await come(40, 1, manner);
       expect({ atOnce, later }).toEqual({ atOnce: 40 - mostOfHost, later: mostOfHost });
       expect(last).toBeGreaterThan(patience - 200);
-      expect(last).toBeLessThan(patience + 700);
       await counted({ refused: 40, silent: 0 });
     },
   );
@@ -67,7 +67,7 @@ describe('unauthenticated clients at the port of a member', () => {
   it('of many hosts: 64 may wait at a time, and for two seconds', async () => {
     const { atOnce, later, last } = await come(120, 12, 'silent');
     expect({ atOnce, later }).toEqual({ atOnce: 120 - most, later: most });
-    expect(last).toBeLessThan(patience + 700);
+    expect(last).toBeGreaterThan(patience - 200);
     await counted({ refused: 120, silent: 0 });
   });
 
@@ -77,11 +77,14 @@ describe('unauthenticated clients at the port of a member', () => {
     await counted({ refused: 50, silent: 0 });
   });
 
-  it('are logged once per host, and for no more than 17 hosts in ten seconds', () => {
+  it('are logged once per host, and for no more than 17 hosts in ten seconds', async () => {
+    await come(50, 50, 'garbage');
+    await counted({ refused: 50, silent: 0 });
+    const intervals = 1 + Math.ceil(((await member().status()).now - formed) / logInterval);
     const hosts = lines().map((line) => /connection with (\S+) refused/.exec(line)?.[1]);
     expect(new Set(hosts).size).toBeGreaterThan(10);
-    // the tests before have taken less than twenty seconds
-    expect(hosts.length).toBeLessThanOrEqual(3 * mostLines);
-    for (const host of new Set(hosts)) expect(hosts.filter((one) => one === host).length, host).toBeLessThanOrEqual(3);
+    expect(hosts.length).toBeLessThanOrEqual(intervals * mostLines);
+    for (const host of new Set(hosts))
+      expect(hosts.filter((one) => one === host).length, host).toBeLessThanOrEqual(intervals);
   });
 });

@@ -1,6 +1,7 @@
 /** Heartbeats, acknowledgements, reports and the lease. The members run without PostgreSQL. */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../support/eventually.js';
+import { describe, expect, it } from 'vitest';
+import { eventually, wide } from '../../support/eventually.js';
+import { shareServers } from '../../support/shared-servers.js';
 import { leading, MemberGroup, type Member, type MemberStatus } from './member-group.js';
 
 const electionTimeout = 1_000;
@@ -8,34 +9,25 @@ const none = { term: 0, end: 0, entries: 0 };
 
 describe('a member that is alone', () => {
   let group: MemberGroup;
-  beforeAll(async () => {
-    group = await MemberGroup.create(1);
-  });
-  afterAll(() => {
-    group.remove();
+  shareServers(async ({ own }) => {
+    group = own(await MemberGroup.create(1, electionTimeout, [], wide));
   });
 
   it('R15: renews its lease with its own clock', async () => {
     const first = await group.member(1).shows('a lease', ({ lease }) => lease > 0);
-    const later = await group.member(1).shows('a newer lease', ({ lease }) => lease > first.lease + 200);
-    expect(later.lease).toBeGreaterThan(later.now + electionTimeout - 200);
+    const isRenewed = ({ lease, now }: MemberStatus) =>
+      lease > first.lease + 200 && lease > now + electionTimeout - 200;
+    const later = await group.member(1).shows('a newer lease of nearly the election timeout', isRenewed);
     expect(later.published).toBe(later.lease);
   });
 });
 
 describe('three members', () => {
   let group: MemberGroup;
-  beforeAll(async () => {
-    group = await MemberGroup.create(3);
+  shareServers(async ({ own }) => {
+    group = own(await MemberGroup.create(3, electionTimeout, [], wide));
     await group.member(1).shows('a lease', ({ lease }) => lease > 0);
     group.member(1).tell('promote');
-  });
-  afterAll(() => {
-    group.remove();
-  });
-  afterEach(({ task }) => {
-    group.signal('CONT', group.members); // one failing test must not fail the next
-    if (task.result?.state === 'fail') for (const { id, said } of group.members) console.error(`node ${id}:`, said);
   });
 
   /** The leader of these members, once it confirms that it leads and has a lease. */
@@ -46,7 +38,7 @@ describe('three members', () => {
     };
     const isLeading = (seen: Awaited<ReturnType<typeof look>>) =>
       seen?.status.role === leading && seen.status.lease > 0;
-    const seen = await eventually(`a leader among ${among.join(', ')}`, look, isLeading, 10_000);
+    const seen = await eventually(`a leader among ${among.join(', ')}`, look, isLeading, wide);
     return group.member(seen?.id ?? 0);
   };
   const others = (than: Member) => group.members.filter(({ id }) => id !== than.id);
@@ -159,7 +151,7 @@ describe('three members', () => {
     const rest = others(first).map(({ id }) => id);
     await group
       .member(rest[0] ?? 0)
-      .shows('another term', (status) => status.term > term && rest.includes(status.leader), 10_000);
+      .shows('another term', (status) => status.term > term && rest.includes(status.leader));
     const next = await leader(rest);
     await next.shows('a lease', ({ lease }) => lease > 0);
     group.signal('CONT', [first]);

@@ -1,7 +1,8 @@
 /** Key rotation in a running group. core/keys.h explains why each step must finish everywhere before the next. */
 import { createHmac } from 'node:crypto';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../support/eventually.js';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eventually, wide } from '../../support/eventually.js';
+import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { MemberGroup, type Member } from './member-group.js';
 
 const ids = [1, 2, 3];
@@ -15,7 +16,7 @@ describe('three members whose key is changed', () => {
   /** A restart replaces a member in the group, and with it what it has said. */
   const killed: Member[] = [];
   beforeAll(async () => {
-    group = await MemberGroup.create(ids.length);
+    group = await MemberGroup.create(ids.length, undefined, [], wide);
     await group.member(1).shows('a lease', ({ lease }) => lease > 0);
     group.member(1).tell('promote');
     for (const member of group.members) await member.shows('a promotion', ({ heartbeat }) => heartbeat.promotion !== 0);
@@ -23,9 +24,7 @@ describe('three members whose key is changed', () => {
   afterAll(() => {
     group.remove();
   });
-  afterEach(({ task }) => {
-    if (task.result?.state === 'fail') for (const { id, said } of group.members) console.error(`node ${id}:`, said);
-  });
+  showLogsOfFailed(() => group);
 
   const fingerprints = (letters: string) =>
     Array.from(letters).map((letter) =>
@@ -33,7 +32,7 @@ describe('three members whose key is changed', () => {
     );
   const allConnected = async () => {
     for (const member of group.members)
-      await member.shows('its peer connections with both', ({ connected }) => connected === 2, 10_000);
+      await member.shows('its peer connections with both', ({ connected }) => connected === 2);
   };
   /** All members agree on the term and the leader. */
   const allFollow = () =>
@@ -41,7 +40,7 @@ describe('three members whose key is changed', () => {
       'one leader of all',
       async () => Promise.all(group.members.map(async (member) => member.status())),
       (all) => all.every(({ term, leader }) => leader !== 0 && leader === all[0]?.leader && term === all[0].term),
-      10_000,
+      wide,
     );
   /** A restart forces new greetings in both directions. The leader may change. */
   const comesBack = async (id: number) => {

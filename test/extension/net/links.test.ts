@@ -1,28 +1,26 @@
 /** TLS is turned on in a running group, step by step (core/links.h). The members run without PostgreSQL. */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { eventually, happensWithin } from '../../support/eventually.js';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eventually, wide } from '../../support/eventually.js';
+import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { leading, MemberGroup, type Member } from './member-group.js';
 
 /** Long enough that an earlier election can only have the cause under test. */
 const electionTimeout = 3_000;
-const atOnce = 800;
 /** For each of two peers: libraft's stream and the peer connection, in both directions. */
 const allStreams = 8;
 
 let group: MemberGroup;
-afterEach(({ task }) => {
-  if (task.result?.state === 'fail') for (const { id, said } of group.members) console.error(`node ${id}:`, said);
-});
+showLogsOfFailed(() => group);
 
 async function promote(leader: Member, members: readonly Member[]): Promise<void> {
-  await leader.shows('a lease', ({ lease }) => lease > 0, 3 * electionTimeout);
+  await leader.shows('a lease', ({ lease }) => lease > 0);
   leader.tell('promote');
   for (const member of members) await member.shows('a promotion', ({ history }) => history.length > 0);
 }
 
 describe('three members that turn on TLS', () => {
   beforeAll(async () => {
-    group = await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=accept']);
+    group = await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=accept'], wide);
     await promote(group.member(1), group.members);
   });
   afterAll(() => {
@@ -58,17 +56,19 @@ describe('three members that turn on TLS', () => {
       'the reason',
       () => group.member(2).said.join('\n'),
       (said) => said.includes('stay as they are'),
-      5_000,
+      wide,
     );
     await step(group.member(2), 'require');
   });
 
-  it('replace a killed leader at once', async () => {
+  it('replace a killed leader because its link was closed, not after a timeout', async () => {
     const followers = [group.member(2), group.member(3)];
     group.signal('KILL', [group.member(1)]);
     const look = async () => (await Promise.all(followers.map((one) => one.status()))).find((s) => s.role === leading);
-    const { value } = await happensWithin('another leader', atOnce, look);
-    expect(value.term).toBe(2);
+    expect((await eventually('another leader', look, Boolean, wide))?.term).toBe(2);
+    const said = () => followers.flatMap((one) => one.said).join('\n');
+    const verdict = /node 1, the leader, is taken for dead: .* after its link was closed/;
+    await eventually('the verdict on the leader', said, (text) => verdict.test(text), wide);
   });
 
   it('refuse a member that comes back in plain text, until it dials with TLS', async () => {
@@ -82,7 +82,7 @@ describe('three members that turn on TLS', () => {
 
 describe('members with TLS whose ids begin at 2', () => {
   beforeAll(async () => {
-    group = await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=require', 'WITHOUT_NODE_1=yes']);
+    group = await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=require', 'WITHOUT_NODE_1=yes'], wide);
   });
   afterAll(() => {
     group.remove();

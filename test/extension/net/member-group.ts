@@ -1,13 +1,13 @@
 /**
  * A Raft group of processes without PostgreSQL: images/server/pgraft/net and core, in one container that has their compiler.
  */
-import { eventually } from '../../support/eventually.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
+import { keepLogOfRemoved, logTail } from '../../support/server-logs.js';
 import { MemberProcess, openContainer } from './member-process.js';
 
 const defaultElectionTimeout = 1_000;
-/** The default deadline of shows(), in milliseconds. */
-const patience = 5_000;
+const defaultPatience = 5_000;
 
 /** The output of the status command in member.c. */
 export interface MemberStatus {
@@ -82,6 +82,7 @@ export class MemberGroup {
     private readonly count: number,
     private readonly electionTimeout: number,
     private readonly environment: readonly string[],
+    private readonly patience: number,
   ) {}
 
   /**
@@ -89,16 +90,18 @@ export class MemberGroup {
    *
    * @param electionTimeout in milliseconds
    * @param environment of each, such as SNAPSHOTS_OFTEN=yes (member.c)
+   * @param patience the default deadline of shows(), in milliseconds
    */
   static async create(
     count: number,
     electionTimeout = defaultElectionTimeout,
     environment: readonly string[] = [],
+    patience = defaultPatience,
   ): Promise<MemberGroup> {
     const container = `pgnet-${process.pid}-${containers}`;
     containers += 1;
     openContainer(container, 'member');
-    const group = new MemberGroup(container, count, electionTimeout, environment);
+    const group = new MemberGroup(container, count, electionTimeout, environment, patience);
     try {
       for (let id = 1; id <= count; id += 1) await group.start(id);
     } catch (error) {
@@ -130,7 +133,7 @@ export class MemberGroup {
   /** Waits for the previous process first: a killed one may hold its port for a moment. */
   async #started(id: number, count: number, under: readonly string[] = []): Promise<Member> {
     const last = this.members[id - 1];
-    if (last !== undefined) await eventually(`node ${id} to end`, () => last.ended, Boolean, 10_000);
+    if (last !== undefined) await eventually(`node ${id} to end`, () => last.ended, Boolean, wide);
     const environment = ['env', ...this.environment];
     const command = [
       ...environment,
@@ -141,7 +144,7 @@ export class MemberGroup {
       `${count}`,
       `${this.electionTimeout}`,
     ];
-    const member = await new MemberProcess<MemberStatus>(this.container, id, command, patience).begun();
+    const member = await new MemberProcess<MemberStatus>(this.container, id, command, this.patience).begun();
     this.members[id - 1] = member;
     return member;
   }
@@ -182,7 +185,12 @@ export class MemberGroup {
     return docker(['exec', this.container, 'cat', `/tmp/data${id}/${name}`]);
   }
 
+  logs(): string {
+    return this.members.map(({ id, said }) => logTail(`node ${id}`, said.join('\n'))).join('\n');
+  }
+
   remove(): void {
+    for (const { id, said } of this.members) keepLogOfRemoved(`node ${id}`, said.join('\n'));
     docker(['rm', '--force', '--volumes', this.container]);
   }
 }

@@ -4,14 +4,14 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
-import { closely, eventually } from '../../support/eventually.js';
+import { closely, eventually, wide } from '../../support/eventually.js';
 import { releasePorts, takePorts } from '../../support/ports.js';
 import { docker, run } from '../../support/shell.js';
 
 const context = fileURLToPath(new URL('../../../images/pooler', import.meta.url));
 
 export async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  await eventually(what, holds, Boolean, 20_000, closely);
+  await eventually(what, holds, Boolean, wide, closely);
 }
 
 /** One end of a connection. It stays writable after the other end has stopped writing. */

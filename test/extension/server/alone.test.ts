@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { wide } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
 import { raftState, ServerGroup, type Server } from './server-group.js';
 
@@ -34,7 +35,7 @@ describe('a server without an initial cluster', () => {
 
   it('forms a group of itself with it, and accepts writes', async () => {
     expect(await server().value('SELECT pgraft_init()')).toBe(true);
-    const status = await server().shows({ state: 'leader', writable: true, synchronous_in_force: true }, 5_000);
+    const status = await server().shows({ state: 'leader', writable: true, synchronous_in_force: true }, wide);
     expect(status).toMatchObject({ leader_id: 1, num_nodes: 1, quorum_met: true, promotion_timeline: 2 });
     expect((await server().query('SELECT node_id, is_leader, state FROM pgraft_get_nodes()')).rows).toEqual([
       { node_id: 1, is_leader: true, state: 'leader' },
@@ -67,15 +68,15 @@ describe('a server without an initial cluster', () => {
   it('begins a new term at each start, so that it can promote in it', async () => {
     docker(['restart', server().hostname]);
     const wanted = { current_term: 2, promotion_term: 2, promotion_timeline: 3, writable: true };
-    await server().shows(wanted, 10_000);
-    await group.everyRowThere(1_000);
+    await server().shows(wanted, wide);
+    await group.everyRowThere(wide);
   });
 
   it('R4: never forms again once it has lost its Raft state, waits to be added, and says so', async () => {
     const pid = server().workerPid('consensus');
     server().exec(['sh', '-c', `rm -r ${raftState}/raft ${raftState}/formed && kill -TERM ${pid}`]);
     await server().logs('must not form one by itself: it waits to be added to one');
-    await server().shows({ state: 'unavailable', leader_id: 0, num_nodes: 0, writable: false }, 10_000);
+    await server().shows({ state: 'unavailable', leader_id: 0, num_nodes: 0, writable: false }, wide);
     expect(await server().value('SELECT pg_is_in_recovery()')).toBe(true);
     expect(server().log().split(formed)).toHaveLength(2);
     expect(server().exec(['find', raftState, '-path', `${raftState}/raft/*`])).toBe('');
@@ -100,7 +101,7 @@ describe('node 1 of three', () => {
   });
 
   it('alone, asks for votes in vain and stays in recovery', async () => {
-    await group.primary.shows({ state: 'candidate', current_term: 0, num_nodes: 3, quorum_met: false }, 5_000);
+    await group.primary.shows({ state: 'candidate', current_term: 0, num_nodes: 3, quorum_met: false }, wide);
     expect(await group.primary.status()).toMatchObject({ role: 'waiting', writable: false, promotion_term: null });
     expect(await group.primary.value('SELECT pg_is_in_recovery()')).toBe(true);
     await expect(group.primary.query('CREATE TABLE t ()')).rejects.toMatchObject({ code: readOnly });
@@ -108,8 +109,8 @@ describe('node 1 of three', () => {
 
   it('with one other, is the primary, and that one confirms its commits', async () => {
     group.clone(standby);
-    await group.primary.shows({ state: 'leader', writable: true, promotion_term: 1 }, 15_000);
-    await standby.shows({ role: 'standby' }, 5_000);
+    await group.primary.shows({ state: 'leader', writable: true, promotion_term: 1 }, wide);
+    await standby.shows({ role: 'standby' }, wide);
     await group.primary.query('CREATE TABLE kept (id int PRIMARY KEY)');
     await group.write();
     expect(await standby.value('SELECT count(*) FROM kept')).toBe(1);
@@ -117,7 +118,7 @@ describe('node 1 of three', () => {
 
   it('gone, leaves the other one without a leader and in recovery', async () => {
     group.primary.removeContainer();
-    await standby.shows({ leader_id: 0, quorum_met: false }, 5_000);
+    await standby.shows({ leader_id: 0, quorum_met: false }, wide);
     expect(await standby.value('SELECT pg_is_in_recovery()')).toBe(true);
   });
 

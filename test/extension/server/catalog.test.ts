@@ -5,7 +5,7 @@ import { readExisting } from '../../../scripts/catalog/existing.js';
 import type { Query } from '../../../scripts/catalog/session.js';
 import { byHand, declare, useCatalogServer } from '../../support/catalog-server.js';
 import { example, expectRightsOfExample, oddNames } from '../../support/declared-roles.js';
-import { eventually } from '../../support/eventually.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { run } from '../../support/shell.js';
 
 const { container, query, deploy, generatedPassword, ask } = useCatalogServer('catalog', {
@@ -191,7 +191,7 @@ describe('dropDatabases', () => {
     if (name === 'copied') await query('create database copy template copied');
     const session = ask('former', name, 'select pg_sleep(60)');
     const sleepers = async () => query("select from pg_stat_activity where wait_event = 'PgSleep'");
-    await eventually('the session', sleepers, ({ length }) => length === 1, 10_000);
+    await eventually('the session', sleepers, ({ length }) => length === 1, wide);
     expect(await deploy({ dropDatabases: [name] }, unprotected)).toEqual([`drops database ${name}`]);
     expect(await session).toContain('terminating connection');
     expect(await exists(name)).toBe(false);

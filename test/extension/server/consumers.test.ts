@@ -1,8 +1,9 @@
 /** R34, R35: what consumers of logical slots get through a failover. The tests build on each other. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { eventually } from '../../support/eventually.js';
+import { describe, expect, it } from 'vitest';
+import { eventually, wide } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
-import type { Server } from './server-group.js';
+import { shareServers } from '../../support/shared-servers.js';
+import { streams, type Server } from './server-group.js';
 import { SlotConsumer } from './slot-consumer.js';
 import {
   alterSystem,
@@ -16,21 +17,20 @@ import {
 } from './slot-group.js';
 import { StoppedReceivers } from './stopped-receivers.js';
 
-vi.setConfig({ testTimeout: 150_000 });
-
 let site: SlotGroup;
 let cdc: SlotConsumer;
 
-beforeAll(async () => {
-  site = await SlotGroup.create(['--env', 'PGRAFT_LOGICAL_REPLICATION=on']);
-  await site.form();
-});
-afterAll(() => {
-  site.group.remove();
-});
-beforeEach(() => {
-  site.group.showLogsOnFailure();
-});
+shareServers(
+  async ({ own }) => {
+    site = await SlotGroup.create(['--env', 'PGRAFT_LOGICAL_REPLICATION=on']);
+    own(site.group);
+    await site.form();
+  },
+  async () => {
+    site.group.revive();
+    await site.settle();
+  },
+);
 
 describe('with pgraft.logical_replication', () => {
   it('R35: the standbys replay the drop of a database while they have temporary copies of its slot', async () => {
@@ -38,7 +38,7 @@ describe('with pgraft.logical_replication', () => {
     const started = () => site.group.each((server) => server.value('SELECT pg_postmaster_start_time()'));
     const before = await started();
     const resumes = await Promise.all(site.standbys.map(suspendSynchronizing));
-    await site.primary.query('DROP DATABASE doomed WITH (FORCE)', [], undefined, 30_000);
+    await site.primary.query('DROP DATABASE doomed WITH (FORCE)', [], undefined, wide);
     for (const resume of resumes) await resume();
     await site.settle();
     for (const standby of site.standbys) expect(await standby.value(copyOf('doomed'))).toBe('none');
@@ -70,6 +70,8 @@ describe('with pgraft.logical_replication', () => {
     for (const standby of site.standbys) {
       const receivers = StoppedReceivers.at([standby]);
       await cdc.gets(await site.insert());
+      // it has not waited for wal_sender_timeout to end that standby's stream
+      expect(await site.primary.value(streams)).toBe(2);
       receivers.resume();
     }
   });
@@ -115,17 +117,17 @@ describe('with pgraft.logical_replication', () => {
     const psql = `psql -U postgres -d 'dbname=postgres replication=database' -c '${command}' && echo answered`;
     docker(['exec', '--detach', primary.hostname, 'sh', '-c', `{ ${psql}; } >/tmp/answer`]);
     const bySql = "SELECT pg_create_logical_replication_slot('by_function', 'test_decoding', failover => true)";
-    const answered = primary.query(bySql, [], undefined, 30_000);
+    const answered = primary.query(bySql, [], undefined, wide);
     try {
-      await answers(primary, "SELECT count(*) FROM pgraft_known_slots WHERE slot_name LIKE 'by%'", 2, 3_000);
-      await answers(primary, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgraftSlotRecord'", 2, 3_000);
+      await answers(primary, "SELECT count(*) FROM pgraft_known_slots WHERE slot_name LIKE 'by%'", 2, wide);
+      await answers(primary, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgraftSlotRecord'", 2, wide);
       expect(primary.exec(['cat', '/tmp/answer'])).toBe('');
     } finally {
       resume();
     }
     await answered;
     const look = () => primary.exec(['cat', '/tmp/answer']);
-    await eventually('the command to be answered', look, (text) => text.includes('answered'), 5_000);
+    await eventually('the command to be answered', look, (text) => text.includes('answered'), wide);
   });
 
   it('R35: so a slot that a failover takes right after that is recorded as lost', async () => {

@@ -1,6 +1,6 @@
 /** A write load on a group whose primary changes. */
 import { expect } from 'vitest';
-import { eventually } from '../../support/eventually.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { secrets } from '../../support/node-container.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { findLost, isAcknowledged, rangesQuery, type Range } from '../../support/write-record.js';
@@ -23,7 +23,7 @@ export async function goesOn(load: WriteLoad): Promise<void> {
     `${warm} more acknowledged writes`,
     () => load.acknowledged,
     (now) => now >= already + warm,
-    20_000,
+    wide,
   );
 }
 

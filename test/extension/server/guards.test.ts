@@ -1,6 +1,7 @@
 /** One group of three, formed once, and what its servers refuse by themselves. */
-import { afterAll, beforeAll, beforeEach, describe } from 'vitest';
-import { replies } from './replies.js';
+import { describe } from 'vitest';
+import { shareServers } from '../../support/shared-servers.js';
+import { createAnswers, replies } from './replies.js';
 import { roleSettings } from './role-settings.js';
 import { ServerGroup } from './server-group.js';
 
@@ -17,18 +18,10 @@ function group(): ServerGroup {
   return formed;
 }
 
-beforeAll(async () => {
-  formed = await ServerGroup.create(['primary', 'replica1', 'replica2'], preparedTransactions);
-  try {
-    await formed.form();
-  } catch (error) {
-    formed.printLogs();
-    throw error;
-  }
-});
-afterAll(() => formed?.remove());
-beforeEach(() => {
-  group().showLogsOnFailure();
+shareServers(async ({ own }) => {
+  formed = own(await ServerGroup.create(['primary', 'replica1', 'replica2'], preparedTransactions));
+  await formed.form();
+  await createAnswers(formed.primary);
 });
 
 describe('the settings of a role', () => {

@@ -1,7 +1,8 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { happensWithin } from '../../support/eventually.js';
+import { describe, expect, it } from 'vitest';
+import { closely, eventually, wide } from '../../support/eventually.js';
 import { secrets } from '../../support/node-container.js';
 import { queryOnce } from '../../support/query.js';
+import { shareServers } from '../../support/shared-servers.js';
 import { RecordedSession } from './recorded-session.js';
 import { ServerGroup } from './server-group.js';
 
@@ -13,21 +14,15 @@ describe('a primary, here the only server, whose consensus worker is suspended',
   let worker: string;
   const server = () => group.primary;
 
-  beforeAll(async () => {
-    group = await ServerGroup.create(['primary']);
+  shareServers(async ({ own, atEnd }) => {
+    group = own(await ServerGroup.create(['primary']));
     server().configure();
     await group.initialize();
     await server().query('SELECT pgraft_init()');
-    await server().shows({ role: 'primary', writable: true }, 10_000);
+    await server().shows({ role: 'primary', writable: true }, wide);
     await server().query('CREATE TABLE kept (id serial PRIMARY KEY)');
     worker = server().workerPid('consensus');
-  });
-  afterAll(() => {
-    server().attempt(['kill', '-CONT', worker]);
-    group.remove();
-  });
-  beforeEach(() => {
-    group.showLogsOnFailure();
+    atEnd(() => server().attempt(['kill', '-CONT', worker]));
   });
 
   it('R15: the session of an application yields the processor to that worker, and that of a command does not', async () => {
@@ -35,7 +30,7 @@ describe('a primary, here the only server, whose consensus worker is suspended',
     const nicenessIn = async (database: string, pid = 'self') => {
       const login = { user: 'postgres', password: secrets.superuser_password, database };
       const endpoint = { host: '127.0.0.1', port: server().ports.postgres };
-      const [row] = await queryOnce<{ nice: number }>(endpoint, login, niceness, [`/proc/${pid}/stat`], 10_000);
+      const [row] = await queryOnce<{ nice: number }>(endpoint, login, niceness, [`/proc/${pid}/stat`], wide);
       return row?.nice ?? NaN;
     };
     const ofWorker = await nicenessIn('postgres', worker);
@@ -47,13 +42,22 @@ describe('a primary, here the only server, whose consensus worker is suspended',
     const session = await RecordedSession.open(server());
     await session.simple('SET synchronous_commit = off');
     server().exec(['kill', '-STOP', worker]);
-    const refused = async () =>
-      session.simple('INSERT INTO kept DEFAULT VALUES').then(
-        () => undefined,
-        (error: unknown) => error,
-      );
-    const { value } = await happensWithin('a commit to be refused', 2 * electionTimeout, refused);
-    expect(value).toMatchObject({
+    const stopped = performance.now();
+    // When the last accepted commit was sent: a busy machine delays the refusal, but cannot make that later.
+    let lastAccepted = stopped;
+    const refused = async () => {
+      const sent = performance.now();
+      try {
+        await session.simple('INSERT INTO kept DEFAULT VALUES');
+      } catch (error) {
+        return error;
+      }
+      lastAccepted = sent;
+      return undefined;
+    };
+    const refusal = await eventually('a commit to be refused', refused, Boolean, wide, closely);
+    expect(lastAccepted - stopped).toBeLessThan(2 * electionTimeout);
+    expect(refusal).toMatchObject({
       code: notAccepted,
       message: 'this server does not accept commits',
       detail: expect.stringContaining('its lease has run out') as string,
@@ -63,7 +67,7 @@ describe('a primary, here the only server, whose consensus worker is suspended',
 
   it('accepts commits again when the worker goes on', async () => {
     server().exec(['kill', '-CONT', worker]);
-    await server().shows({ role: 'primary', writable: true }, 10_000);
+    await server().shows({ role: 'primary', writable: true }, wide);
     await server().query('INSERT INTO kept DEFAULT VALUES');
   });
 });

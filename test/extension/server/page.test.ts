@@ -1,6 +1,7 @@
 /** What a browser gets at "/", and the JSON from which its page is drawn. */
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { wide } from '../../support/eventually.js';
 import { ask, HealthPorts, type Answer } from './health-client.js';
 import { ServerGroup } from './server-group.js';
 
@@ -57,7 +58,7 @@ describe('before there is a cluster', () => {
 describe('in a cluster', () => {
   beforeAll(async () => {
     await group.primary.value('SELECT pgraft_init()');
-    await group.primary.shows({ state: 'leader', writable: true }, 10_000);
+    await group.primary.shows({ state: 'leader', writable: true }, wide);
   });
 
   it('a browser gets a page of at most 30 KB that loads nothing, and runs only what is in it', async () => {

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { eventually } from '../../support/eventually.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
 import { challengeSize, converse, helloSize, proofSize } from './raft-client.js';
 import { ServerGroup, type Server } from './server-group.js';
@@ -53,9 +53,9 @@ function recorded(): Buffer {
 }
 
 it('a recorded greeting, played back, is refused, although the original was good', async () => {
-  await listener.shows({ leader_id: 1, state: 'follower', quorum_met: true }, 20_000);
+  await listener.shows({ leader_id: 1, state: 'follower', quorum_met: true }, wide);
   const whole = helloSize + proofSize;
-  const greeting = await eventually('a recorded greeting', recorded, (bytes) => bytes.length > 0, 20_000);
+  const greeting = await eventually('a recorded greeting', recorded, (bytes) => bytes.length > 0, wide);
 
   const { current_term, leader_id } = await listener.status();
   const pieces = [greeting.subarray(0, helloSize), greeting.subarray(helloSize, whole), greeting.subarray(whole)];

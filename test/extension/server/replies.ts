@@ -1,7 +1,7 @@
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../support/eventually.js';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { eventually, wide } from '../../support/eventually.js';
 import { RecordedSession } from './recorded-session.js';
-import type { ServerGroup } from './server-group.js';
+import type { Server, ServerGroup } from './server-group.js';
 import { serving, type Serving } from './serving.js';
 import { confirmationAwaited, StoppedReceivers } from './stopped-receivers.js';
 
@@ -66,6 +66,12 @@ interface Running {
   readonly outcome: Promise<Error | undefined>;
 }
 
+/** What the tests of replies() write to. */
+export async function createAnswers(primary: Server): Promise<void> {
+  await primary.query('CREATE TABLE answers (id serial PRIMARY KEY, value int DEFAULT 0)');
+  await primary.query(`CREATE PROCEDURE commit_inside() LANGUAGE plpgsql AS $$ BEGIN ${insert}; COMMIT; END $$`);
+}
+
 /** R16: nothing unconfirmed is reported as done. */
 export function replies(group: () => ServerGroup): void {
   let now: Serving;
@@ -73,13 +79,8 @@ export function replies(group: () => ServerGroup): void {
   let opened: RecordedSession[] = [];
   let round = 0;
 
-  beforeAll(async () => {
-    const { primary } = await serving(group(), 20_000);
-    await primary.query('CREATE TABLE answers (id serial PRIMARY KEY, value int DEFAULT 0)');
-    await primary.query(`CREATE PROCEDURE commit_inside() LANGUAGE plpgsql AS $$ BEGIN ${insert}; COMMIT; END $$`);
-  });
   beforeEach(async () => {
-    now = await serving(group(), 30_000);
+    now = await serving(group(), wide);
   });
   afterEach(async () => {
     receivers?.resume();
@@ -161,7 +162,7 @@ export function replies(group: () => ServerGroup): void {
     it('ends only then if its session is terminated', async () => {
       const pids = pidsOf(await confirmedAfter('terminate'));
       const left = () => now.primary.value('SELECT count(*) FROM pg_stat_activity WHERE pid = ANY($1)', [pids]);
-      await eventually('the sessions to end', left, (count) => count === 0, 20_000);
+      await eventually('the sessions to end', left, (count) => count === 0, wide);
     });
 
     it('is not answered by a fast shutdown', async () => {
@@ -208,7 +209,7 @@ export function replies(group: () => ServerGroup): void {
         'the second to wait for the first',
         () => now.primary.value('SELECT wait_event_type FROM pg_stat_activity WHERE pid = $1', [second.pid]),
         (type) => type === 'Lock',
-        5_000,
+        wide,
       );
       await first.simple('COMMIT');
       expect((await deleted).rowCount).toBe(0);

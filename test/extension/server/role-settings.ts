@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../support/eventually.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { RecordedSession } from './recorded-session.js';
 import { data, type Server, type ServerGroup } from './server-group.js';
 import { serving, type Serving } from './serving.js';
@@ -25,7 +25,7 @@ export function roleSettings(group: () => ServerGroup): void {
   }
 
   beforeEach(async () => {
-    now = await serving(group(), 20_000);
+    now = await serving(group(), wide);
   });
   afterEach(() => {
     for (const server of group().servers) undoEdits(server);
@@ -141,7 +141,7 @@ export function roleSettings(group: () => ServerGroup): void {
     await standby.logs('"primary_conninfo" cannot be set to "host=elsewhere": pgraft sets it');
     await standby.logs('"primary_slot_name" cannot be set to "mine": pgraft sets it');
     await now.primary.query(insert);
-    await serving(group(), 10_000);
+    await serving(group(), wide);
     expect({ receiver: await receiver(), conninfo: await standby.value('SHOW primary_conninfo') }).toEqual(before);
   });
 
@@ -152,7 +152,7 @@ export function roleSettings(group: () => ServerGroup): void {
       'parallel workers',
       () => primary.value('SHOW debug_parallel_query'),
       (value) => value === 'on',
-      3_000,
+      wide,
     );
     expect(await primary.value('SELECT count(*) FROM generate_series(1, 10)')).toBe(10);
   });
@@ -169,6 +169,6 @@ async function checkpointerHasRead(primary: Server): Promise<void> {
       return announced() - before;
     },
     (count) => count === 0,
-    10_000,
+    wide,
   );
 }

@@ -2,10 +2,11 @@
 import { spawnSync } from 'node:child_process';
 import pg from 'pg';
 import { onTestFailed } from 'vitest';
-import { eventually } from '../../support/eventually.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { releasePorts, takePorts } from '../../support/ports.js';
 import { docker, NodeContainer, secrets, type Place } from '../../support/node-container.js';
 import { major } from '../../support/postgres-version.js';
+import { logTail } from '../../support/server-logs.js';
 import { signalSessions } from '../../support/signal-sessions.js';
 import { ensureSanitizedImage } from '../sanitized/image.js';
 
@@ -13,7 +14,6 @@ const queryDeadline = 5_000;
 const image = ensureSanitizedImage();
 const firstPort = 17_840;
 const lastPort = 17_990;
-const linesOfLog = 60;
 
 /** On the primary: how many standbys stream whose confirmations count. */
 export const streams = "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'";
@@ -172,7 +172,7 @@ export class ServerGroup {
     try {
       docker(['network', 'create', group.place.network]);
       for (const server of group.servers) server.create();
-      await group.each((server) => server.reaches({ phase: 'waiting' }, 20_000));
+      await group.each((server) => server.reaches({ phase: 'waiting' }, wide));
     } catch (error) {
       group.remove();
       throw error;
@@ -213,7 +213,7 @@ export class ServerGroup {
 
   async initialize(): Promise<void> {
     this.primary.exec(['pgraft-node', 'initialize']);
-    await this.primary.reaches({ phase: 'running' }, 30_000);
+    await this.primary.reaches({ phase: 'running' }, wide);
   }
 
   clone(standby: Server): void {
@@ -264,10 +264,17 @@ export class ServerGroup {
   }
 
   printLogs(): void {
-    for (const server of this.servers) {
-      const lines = server.log().trimEnd().split('\n').slice(-linesOfLog);
-      console.error(`--- end of the log of ${server.hostname} ---\n${lines.join('\n')}`);
-    }
+    console.error(this.logs());
+  }
+
+  logs(): string {
+    return this.servers.map((server) => logTail(server.hostname, server.log())).join('\n');
+  }
+
+  /** Starts the servers that are down, and resumes every suspended process. */
+  revive(): void {
+    docker(['start', ...this.servers.map(({ hostname }) => hostname)]);
+    for (const server of this.servers) server.attempt(['pkill', '-CONT', '.']);
   }
 
   /** Containers, volumes and network, in whatever state they are. */

@@ -1,4 +1,4 @@
-import { eventually } from '../../support/eventually.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
 import type { Server } from './server-group.js';
 
@@ -29,11 +29,11 @@ export class SlotConsumer {
 
   async gets(id: number): Promise<void> {
     const look = () => this.rows();
-    await eventually(`${this.slot} to get row ${id}`, look, (rows) => rows.includes(id), 5_000);
+    await eventually(`${this.slot} to get row ${id}`, look, (rows) => rows.includes(id), wide);
   }
 
   /** @param condition on its WAL sender's rows in pg_stat_replication and pg_stat_activity */
-  async senderShows(condition: string, deadline = 10_000): Promise<void> {
+  async senderShows(condition: string, deadline = wide): Promise<void> {
     const query = `SELECT ${condition} FROM pg_stat_replication JOIN (SELECT pid, wait_event FROM pg_stat_activity) a USING (pid)
       JOIN pg_replication_slots ON active_pid = pid WHERE slot_name = $1`;
     const look = () => this.server.value(query, [this.slot]);
@@ -47,6 +47,6 @@ export class SlotConsumer {
   async stop(): Promise<void> {
     this.signal('KILL');
     const active = () => this.server.value('SELECT active FROM pg_replication_slots WHERE slot_name = $1', [this.slot]);
-    await eventually(`${this.slot} to be released`, active, (is) => is === false, 5_000);
+    await eventually(`${this.slot} to be released`, active, (is) => is === false, wide);
   }
 }

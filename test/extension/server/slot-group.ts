@@ -1,5 +1,5 @@
 /** Three servers with a table `changes`, and what the tests of logical slots do to them. */
-import { eventually } from '../../support/eventually.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
 import { newPrimary, replayWaits } from './rules/terms.js';
 import { ServerGroup, type Server } from './server-group.js';
@@ -51,7 +51,7 @@ export class SlotGroup {
   async copied(slot: string): Promise<void> {
     const copies = `SELECT count(*) FROM pg_replication_slots
       WHERE slot_name = '${slot}' AND synced AND NOT temporary AND invalidation_reason IS NULL`;
-    for (const standby of this.standbys) await answers(standby, copies, 1, 40_000);
+    for (const standby of this.standbys) await answers(standby, copies, 1, wide);
   }
 
   /** A database with an idle slot of the same name, whose copies stay temporary. No other slot may exist. */
@@ -63,7 +63,7 @@ export class SlotGroup {
     await this.settle();
     const login = ['psql', '-U', 'postgres', '-d', `dbname=${name} replication=database`];
     this.primary.exec([...login, '-c', `ALTER_REPLICATION_SLOT ${name} (FAILOVER)`]);
-    for (const standby of this.standbys) await answers(standby, copyOf(name), 'temporary', 40_000);
+    for (const standby of this.standbys) await answers(standby, copyOf(name), 'temporary', wide);
   }
 
   /** Suspends the members' WAL senders. A suspended receiver would still find the WAL in its socket. */
@@ -85,12 +85,12 @@ export class SlotGroup {
   async failOver(fault: 'kill' | 'pause' = 'kill'): Promise<Server> {
     const former = this.primary;
     docker([fault, former.hostname]);
-    this.primary = await newPrimary(this.standbys, 10_000);
+    this.primary = await newPrimary(this.standbys, wide);
     return former;
   }
 }
 
-export async function answers(server: Server, query: string, wanted: unknown, deadline = 10_000): Promise<void> {
+export async function answers(server: Server, query: string, wanted: unknown, deadline = wide): Promise<void> {
   const look = () => server.value(query);
   await eventually(`${server.name} to answer ${String(wanted)} to ${query}`, look, (seen) => seen === wanted, deadline);
 }
@@ -113,9 +113,9 @@ export async function suspendSynchronizing(standby: Server): Promise<() => Promi
     if (!isIdle) standby.exec(['kill', '-CONT', pid]);
     return isIdle;
   };
-  await eventually('the worker to be suspended between two rounds', suspend, Boolean, 10_000);
+  await eventually('the worker to be suspended between two rounds', suspend, Boolean, wide);
   return async () => {
-    await replayWaits(standby, 'PgraftSlotDrop', 10_000);
+    await replayWaits(standby, 'PgraftSlotDrop', wide);
     standby.exec(['kill', '-CONT', pid]);
   };
 }

@@ -1,5 +1,5 @@
 import type { Server } from './server-group.js';
-import { eventually } from '../../support/eventually.js';
+import { eventually, wide } from '../../support/eventually.js';
 
 /** A group in which no commit is confirmed: the WAL receivers are suspended, while Raft keeps the lease alive. */
 export class StoppedReceivers {
@@ -29,6 +29,6 @@ export async function confirmationAwaited(primary: Server, pids: readonly number
     `${pids.length} sessions to wait for a standby`,
     () => primary.value(waiting, [pids]),
     (count) => count === pids.length,
-    5_000,
+    wide,
   );
 }

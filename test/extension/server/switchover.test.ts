@@ -1,6 +1,7 @@
 /** A switchover moves leadership to the requested server without losing a row, or changes nothing. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { eventually, happensWithin } from '../../support/eventually.js';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { eventually, wide } from '../../support/eventually.js';
+import { shareServers } from '../../support/shared-servers.js';
 import { beginLoad, clients, goesOn, nothingLost } from './group-load.js';
 import { RecordedSession } from './recorded-session.js';
 import { ServerGroup, type MoreOptions, type Server } from './server-group.js';
@@ -22,17 +23,11 @@ const patientElections: MoreOptions = () => [
 ];
 
 const formed = (names: readonly string[], options?: MoreOptions) => {
-  beforeAll(async () => {
-    group = await ServerGroup.create(names, options);
+  shareServers(async ({ own }) => {
+    group = own(await ServerGroup.create(names, options));
     await group.form();
   });
-  afterAll(() => {
-    group.remove();
-  });
 };
-beforeEach(() => {
-  group.showLogsOnFailure();
-});
 
 /** The clients of a failed test would be counted by the next ones. */
 const loadForThisTest = async () => {
@@ -54,21 +49,21 @@ describe('pgraft_transfer_leadership() under a write load', () => {
     const load = await loadForThisTest();
     for (let round = 0; round < rounds; round += 1) {
       await goesOn(load);
-      const { primary, standbys } = await serving(group, 30_000);
+      const { primary, standbys } = await serving(group, wide);
       const target = standbys[round % 2] as Server;
       expect(await primary.value(transfer, [target.id])).toBe(true);
-      await happensWithin(`${target.name} to accept commits`, 2_000, async () => (await target.status()).writable);
+      await target.shows({ writable: true }, wide);
       await goesOn(load);
-      expect((await serving(group, 30_000)).primary).toBe(target);
+      expect((await serving(group, wide)).primary).toBe(target);
       comesBackAsItWas(primary);
     }
     // held commits got an error saying that nothing was committed; a single transfer may hold none
     expect(load.failures.get(notCommitted)).toBeGreaterThan(0);
-    await nothingLost(load, (await serving(group, 30_000)).primary);
+    await nothingLost(load, (await serving(group, wide)).primary);
   });
 
   it('loses no commit that waited for no standby', async () => {
-    const { primary, standbys } = await serving(group, 30_000);
+    const { primary, standbys } = await serving(group, wide);
     const [target] = standbys as [Server];
     await primary.query('CREATE TABLE hasty (entry int)');
     const session = await RecordedSession.open(primary);
@@ -83,13 +78,13 @@ describe('pgraft_transfer_leadership() under a write load', () => {
     expect(await primary.value(transfer, [target.id])).toBe(true);
     await deposed;
     expect(acknowledged).toBeGreaterThan(0);
-    const after = await serving(group, 30_000);
+    const after = await serving(group, wide);
     expect(await after.primary.value('SELECT count(*)::int FROM hasty')).toBeGreaterThanOrEqual(acknowledged);
     await session.end();
   });
 
   it('acknowledges the commits that have passed the gate first, and those that came later were not made', async () => {
-    const { primary, standbys } = await serving(group, 30_000);
+    const { primary, standbys } = await serving(group, wide);
     const [target] = standbys as [Server];
     await primary.query('CREATE TABLE gate (entry int)');
     const insert = 'INSERT INTO gate VALUES ($1)';
@@ -98,7 +93,7 @@ describe('pgraft_transfer_leadership() under a write load', () => {
         what,
         () => primary.value(count),
         (seen) => seen === 1,
-        2_000,
+        wide,
       );
     const receivers = StoppedReceivers.at(standbys);
     try {
@@ -119,13 +114,13 @@ describe('pgraft_transfer_leadership() under a write load', () => {
     } finally {
       receivers.resume();
     }
-    const after = await serving(group, 30_000);
+    const after = await serving(group, wide);
     expect(after.primary).toBe(target);
     expect((await target.query('SELECT entry FROM gate')).rows).toEqual([{ entry: 1 }]);
   });
 
   it('leaves no file of a table that was being created on any server', async () => {
-    const { primary, standbys } = await serving(group, 30_000);
+    const { primary, standbys } = await serving(group, wide);
     const [target] = standbys as [Server];
     const session = await RecordedSession.open(primary);
     await session.simple('BEGIN; CREATE TABLE unfinished AS SELECT generate_series(1, 1000)');
@@ -138,15 +133,15 @@ describe('pgraft_transfer_leadership() under a write load', () => {
     const size = 'SELECT (pg_stat_file($1)).size::int';
     expect(await primary.value(size, [path])).toBeGreaterThan(0);
     expect(await primary.value(transfer, [target.id])).toBe(true);
-    await serving(group, 30_000);
-    await eventually('the file to be gone', hasFile, (seen) => !seen.includes(true), 10_000);
+    await serving(group, wide);
+    await eventually('the file to be gone', hasFile, (seen) => !seen.includes(true), wide);
     await session.end();
   });
 
   it('is given up when the server that is named does not get the newest WAL, and no commit fails', async () => {
     const load = await loadForThisTest();
     await goesOn(load);
-    const { primary, standbys } = await serving(group, 30_000);
+    const { primary, standbys } = await serving(group, wide);
     const { current_term } = await primary.status();
     const [target] = standbys as [Server];
     const receivers = StoppedReceivers.at([target]);
@@ -156,7 +151,7 @@ describe('pgraft_transfer_leadership() under a write load', () => {
         'every client to wait at the gate',
         () => primary.value(atTheGate),
         (count) => count === clients,
-        2_000,
+        wide,
       );
       await refused;
       await primary.logs(`is not transferred to node ${target.id}: it did not get the newest WAL in time`);
@@ -164,7 +159,7 @@ describe('pgraft_transfer_leadership() under a write load', () => {
       receivers.resume();
     }
     await goesOn(load);
-    expect((await serving(group, 30_000)).primary).toBe(primary);
+    expect((await serving(group, wide)).primary).toBe(primary);
     expect((await primary.status()).current_term).toBe(current_term);
     expect([...load.failures]).toEqual([]);
     await nothingLost(load, primary);
@@ -180,13 +175,13 @@ describe('pgraft_transfer_leadership() of two servers, where each is needed for 
     const load = await loadForThisTest();
     for (let round = 0; round < rounds; round += 1) {
       await goesOn(load);
-      const { primary, standbys } = await serving(group, 30_000);
+      const { primary, standbys } = await serving(group, wide);
       const [target] = standbys as [Server];
       expect(await primary.value(transfer, [target.id])).toBe(true);
       await goesOn(load);
-      expect((await serving(group, 30_000)).primary).toBe(target);
+      expect((await serving(group, wide)).primary).toBe(target);
       comesBackAsItWas(primary);
     }
-    await nothingLost(load, (await serving(group, 30_000)).primary);
+    await nothingLost(load, (await serving(group, wide)).primary);
   });
 });

@@ -1,7 +1,8 @@
 /** R49: what the servers do when a deploy dies between its pause of failover and the primary's restart. */
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
+import { shareServers } from '../../support/shared-servers.js';
 import { ServerGroup, type Server } from './server-group.js';
 import { healthy } from './serving.js';
 
@@ -14,15 +15,9 @@ const pauseOn = async (server: Server) => [
 ];
 
 let group: ServerGroup;
-beforeAll(async () => {
-  group = await ServerGroup.create(['primary', 'replica1', 'replica2']);
+shareServers(async ({ own }) => {
+  group = own(await ServerGroup.create(['primary', 'replica1', 'replica2']));
   await group.form();
-});
-afterAll(() => {
-  (group as ServerGroup | undefined)?.remove();
-});
-beforeEach(() => {
-  group.showLogsOnFailure();
 });
 
 it("a deploy ends its own pause, and neither limits nor ends a user's", async () => {
@@ -55,7 +50,7 @@ it('the others end the pause and write, and the former primary comes back as the
   expect(performance.now() - began).toBeGreaterThan(8_000);
   docker(['start', primary.hostname]);
   await group.write((await healthy(group, deadline)).primary);
-}, 180_000);
+});
 
 it('a server that took lower and can follow another primary restarts, and answers reads', async () => {
   const [standby] = (await healthy(group, deadline)).standbys as [Server];
@@ -63,4 +58,4 @@ it('a server that took lower and can follow another primary restarts, and answer
   docker(['restart', standby.hostname]);
   await healthy(group, deadline);
   expect(await standby.value('SHOW hot_standby')).toBe('on');
-}, 180_000);
+});

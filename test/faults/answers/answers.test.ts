@@ -1,10 +1,10 @@
 /** R47: no answer of the primary rests on a commit that a failover can take back. */
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../support/eventually.js';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { eventually, wide } from '../../support/eventually.js';
+import { shareServers } from '../../support/shared-servers.js';
 import { docker } from '../../support/shell.js';
 import { application, FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
 import type { Fault } from '../fault.js';
-import { saveLogsOfFailed } from '../saved-logs.js';
 import { breakLinks } from '../verbs/links.js';
 import { whole } from '../verify.js';
 import { Client, ended } from './client.js';
@@ -30,8 +30,8 @@ const signalPostmaster = async (signal: string) => primary.exec('sh', '-c', `kil
 const setFailover = async (enabled: boolean) =>
   primary.query("SELECT pgraft_set_config('failover_enabled', $1)", [String(enabled)]);
 
-beforeAll(async () => {
-  cluster = await FaultCluster.form(3, { settings });
+shareServers(async ({ own }) => {
+  cluster = own(await FaultCluster.form(3, { settings }));
   noStreams = breakLinks(cluster, 'ABC>ABC:postgres', cluster.servers);
   await whole(cluster, deadline);
   primary = await cluster.primary();
@@ -46,10 +46,6 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await noStreams.heal();
-});
-saveLogsOfFailed('answers', () => cluster);
-afterAll(() => {
-  cluster.remove();
 });
 
 async function nextPrimary(change: () => Promise<unknown>): Promise<FaultServer> {
@@ -120,7 +116,7 @@ describe('a commit that no majority has', () => {
 
     const retried = open().then(async (client) => client.outcome(retry()));
     const waits = async () => primary.query("SELECT FROM pg_stat_activity WHERE wait_event = 'PgraftMajority'");
-    await eventually('the login to wait', waits, ({ length }) => length === 1, 20_000);
+    await eventually('the login to wait', waits, ({ length }) => length === 1, wide);
     await noStreams.heal();
     expect(await retried).toBe('INSERT 0');
   });
@@ -151,7 +147,7 @@ it('a session with a temporary table ends without a majority, so it holds up no 
   await leaver.must('CREATE TEMPORARY TABLE scratch (id int)');
   await noStreams.inject();
   leaver.disconnect();
-  await eventually('its session to end', async () => (await leaver.activity()) === undefined, Boolean, 20_000);
+  await eventually('its session to end', async () => (await leaver.activity()) === undefined, Boolean, wide);
 });
 
 it('a new primary without a majority admits the exporter, and administrators after a flood of logins', async () => {

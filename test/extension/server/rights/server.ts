@@ -3,7 +3,7 @@ import pg from 'pg';
 import { beforeAll } from 'vitest';
 import { codeOf } from '../../../../scripts/lib/errors.js';
 import { useCatalogServer } from '../../../support/catalog-server.js';
-import { eventually } from '../../../support/eventually.js';
+import { eventually, wide } from '../../../support/eventually.js';
 import { docker } from '../../../support/shell.js';
 
 const server = useCatalogServer('rights', { settings: ['jit=off'] });
@@ -30,7 +30,7 @@ beforeAll(async () => {
   // without passwords, a refused login is one for lack of a right
   await docker('exec', server.container, 'sed', '-i', 's/scram-sha-256/trust/', '/tmp/data/pg_hba.conf');
   await query('select pg_reload_conf()');
-  await eventually('a login without a password', async () => asRole('app', 'app', 'select'), Boolean, 10_000);
+  await eventually('a login without a password', async () => asRole('app', 'app', 'select'), Boolean, wide);
 });
 
 /** No LOGIN, no CONNECT, and the role's connection limit. */

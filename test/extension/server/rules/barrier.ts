@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../support/eventually.js';
+import { eventually, wide } from '../../../support/eventually.js';
 import type { Server, ServerGroup } from '../server-group.js';
 import { serving } from '../serving.js';
 import { StoppedReceivers } from '../stopped-receivers.js';
@@ -24,11 +24,11 @@ export function barrier(group: () => ServerGroup): void {
       receivers?.resume();
       frozen?.server.attempt(['kill', '-CONT', frozen.pid]);
       await allMembers(group());
-      await serving(group(), 40_000);
+      await serving(group(), wide);
     });
 
     it('holds a removal back while no standby has the WAL, although Raft has its majority', async () => {
-      const { primary, standbys } = await serving(group(), 30_000);
+      const { primary, standbys } = await serving(group(), wide);
       const removed = standbys[1] as Server;
       receivers = StoppedReceivers.at(standbys);
       await unflushed(primary);
@@ -44,7 +44,7 @@ export function barrier(group: () => ServerGroup): void {
     });
 
     it('lets no server vote before it has the WAL', async () => {
-      const { primary, standbys } = await serving(group(), 30_000);
+      const { primary, standbys } = await serving(group(), wide);
       const newcomer = standbys[1] as Server;
       await change(primary, remove, [newcomer.id]);
       await standsAlone(newcomer);
@@ -53,7 +53,7 @@ export function barrier(group: () => ServerGroup): void {
       newcomer.exec(['kill', '-STOP', frozen.pid]);
       const addition = watched(add(primary, newcomer));
       const isVoter = () => primary.value(voter, [newcomer.id]);
-      await eventually(`${newcomer.name} to be a member`, isVoter, (seen) => seen !== undefined, 15_000);
+      await eventually(`${newcomer.name} to be a member`, isVoter, (seen) => seen !== undefined, wide);
 
       await awaitHeartbeats(primary, manyHeartbeats);
       expect(addition.soFar).toBe('waits');
@@ -74,15 +74,15 @@ async function unflushed(primary: Server): Promise<void> {
 async function awaitHeartbeats(primary: Server, count: number): Promise<void> {
   const before = Number(await primary.value(heartbeats));
   const sent = async () => Number(await primary.value(heartbeats)) - before;
-  await eventually(`${count} heartbeats`, sent, (now) => now >= count, 20_000);
+  await eventually(`${count} heartbeats`, sent, (now) => now >= count, wide);
 }
 
 /** It knows that it was removed, and has stopped streaming. */
 async function standsAlone(server: Server): Promise<void> {
-  await server.shows({ state: 'unavailable' }, 10_000);
+  await server.shows({ state: 'unavailable' }, wide);
   const stream = `SELECT current_setting('primary_conninfo') = '' AND NOT EXISTS (SELECT FROM pg_stat_wal_receiver)`;
   const looks = () => server.value(stream);
-  await eventually(`${server.name} to stream from nobody`, looks, (alone) => alone === true, 10_000);
+  await eventually(`${server.name} to stream from nobody`, looks, (alone) => alone === true, wide);
 }
 
 /** A change takes longer than other queries may. */

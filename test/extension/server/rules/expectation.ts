@@ -1,6 +1,6 @@
 /** A standby connects to the server that is being promoted before it may stream from it (wal_receiver.c). */
 import { expect, it } from 'vitest';
-import { eventually } from '../../../support/eventually.js';
+import { eventually, wide } from '../../../support/eventually.js';
 import { raftState, type Server, type ServerGroup } from '../server-group.js';
 import { serving } from '../serving.js';
 
@@ -16,7 +16,7 @@ const stopWhenItExpects = (worker: string, postmaster: string, term: number) => 
 export function expectation(group: () => ServerGroup): void {
   it('R1: a standby that has connected asks for no WAL before the history entry of the promotion is beside its data', async () => {
     for (let attempt = 1; ; attempt += 1) {
-      const { primary, standbys } = await serving(group(), 30_000);
+      const { primary, standbys } = await serving(group(), wide);
       const [next, other] = standbys as [Server, Server];
       const { current_term } = await primary.status();
       const history = other.history();
@@ -30,25 +30,25 @@ export function expectation(group: () => ServerGroup): void {
           'its role worker to stand',
           () => other.exec(['ps', '-o', 'stat=', '-p', worker]),
           (s) => s.startsWith('T'),
-          10_000,
+          wide,
         );
         if (other.history() !== history) {
           expect(attempt).toBeLessThan(attempts);
           continue;
         }
-        await next.shows({ role: 'primary' }, 10_000);
+        await next.shows({ role: 'primary' }, wide);
         await eventually(
           'its receiver to wait',
           () => other.value(receiverWaits),
           (seen) => seen === 'PgraftFollow',
-          10_000,
+          wide,
         );
         expect(other.log().slice(logged)).not.toContain('started streaming');
         expect(other.history()).toBe(history);
         return;
       } finally {
         other.exec(['kill', '-CONT', worker]);
-        await serving(group(), 40_000);
+        await serving(group(), wide);
       }
     }
   });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../support/eventually.js';
+import { eventually, wide } from '../../../support/eventually.js';
 import { docker } from '../../../support/node-container.js';
 import { data, raftState, type Server, type ServerGroup } from '../server-group.js';
 import { serving, type Serving } from '../serving.js';
@@ -14,26 +14,26 @@ export function freeze(group: () => ServerGroup): void {
     let before: Serving;
 
     beforeEach(async () => {
-      before = await serving(group(), 30_000);
+      before = await serving(group(), wide);
     });
     afterEach(async () => {
       for (const server of group().servers) docker(['start', server.hostname]);
-      await serving(group(), 40_000);
+      await serving(group(), wide);
     });
 
     it('R5: a standby whose replay waits for a reader freezes for a new term all the same: the reader is ended', async () => {
       const { primary, standbys } = before;
       const [standby] = standbys as [Server];
       await makeTable(primary);
-      await serving(group(), 10_000);
+      await serving(group(), wide);
       const reader = await read(standby);
       await removeWhatIsRead(primary);
-      await replayWaits(standby, 'RecoveryConflictSnapshot', 10_000);
+      await replayWaits(standby, 'RecoveryConflictSnapshot', wide);
       const { current_term } = await standby.status();
       const logged = standby.log().length;
 
       docker(['kill', primary.hostname]);
-      await freezesForNewer(standby, current_term, 10_000);
+      await freezesForNewer(standby, current_term, wide);
       await standby.logs(ended, logged);
       await reader.end();
     });
@@ -48,11 +48,11 @@ export function freeze(group: () => ServerGroup): void {
         'the standby to say what keeps it',
         async () => (await standby.status()).message ?? '',
         (message) => message.includes('take it out of postgresql.auto.conf'),
-        15_000,
+        wide,
       );
       expect(freezes(standby.log()).filter(({ term }) => term > current_term)).toEqual([]);
       undoEdit(standby);
-      await freezesForNewer(standby, current_term, 10_000);
+      await freezesForNewer(standby, current_term, wide);
     });
 
     describe('R5: a standby that is frozen, and waits for a leader who can promote', () => {
@@ -70,7 +70,7 @@ export function freeze(group: () => ServerGroup): void {
         worker = other.workerPid('role');
         other.exec(['kill', '-STOP', worker]);
         docker(['kill', before.primary.hostname]);
-        await freezesForNewer(standby, current_term, 15_000);
+        await freezesForNewer(standby, current_term, wide);
       });
       afterEach(() => {
         other.exec(['kill', '-CONT', worker]);
@@ -84,7 +84,7 @@ export function freeze(group: () => ServerGroup): void {
         expect(standby.workerPid('role')).not.toBe(pid);
         other.exec(['kill', '-CONT', worker]);
         docker(['start', before.primary.hostname]);
-        await serving(group(), 40_000);
+        await serving(group(), wide);
         expect(standby.log().slice(logged)).not.toMatch(/has to be cloned|clones instead|takes the primary's data/);
       });
 
@@ -99,7 +99,7 @@ export function freeze(group: () => ServerGroup): void {
         edit(standby, `primary_conninfo = '${conninfo}'\n`);
         await standby.logs('"primary_conninfo" cannot be set to', logged);
         const rounds = () => since().split('waiting for WAL to become available').length - 1;
-        await eventually('replay to look for WAL twice more', rounds, (count) => count >= 2, 20_000);
+        await eventually('replay to look for WAL twice more', rounds, (count) => count >= 2, wide);
         expect(since()).not.toMatch(/could not connect to the primary|started streaming/);
         expect(await standby.value('SELECT count(*) FROM pg_stat_wal_receiver')).toBe(0);
 

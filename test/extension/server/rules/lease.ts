@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { eventually } from '../../../support/eventually.js';
+import { eventually, wide } from '../../../support/eventually.js';
 import { docker } from '../../../support/node-container.js';
 import { pauseContainer } from '../../../support/pause-container.js';
 import { RecordedSession } from '../recorded-session.js';
@@ -32,7 +32,7 @@ export function lease(group: () => ServerGroup): void {
 
   describe('R15: a primary whose lease has run out, and whose role worker is suspended', () => {
     it('refuses commits, with the cause, when its consensus worker is suspended too; later it is a standby', async () => {
-      const { primary, standbys } = await serving(group(), 30_000);
+      const { primary, standbys } = await serving(group(), wide);
       await primary.query('CREATE TABLE IF NOT EXISTS leased (id serial PRIMARY KEY)');
       const session = await RecordedSession.open(primary);
       // a commit that hangs must not let the test hang
@@ -45,32 +45,32 @@ export function lease(group: () => ServerGroup): void {
           'a refusal',
           () => refusal(session, insert),
           (seen) => seen !== undefined,
-          5_000,
+          wide,
         );
         expect(refused?.code).toBe(notAccepted);
         expect(refused?.detail).toContain('its lease has run out');
-        const next = await newPrimary(standbys, 20_000);
+        const next = await newPrimary(standbys, wide);
         await next.query('INSERT INTO leased VALUES (-15)');
         expect(await refusal(session, insert)).toMatchObject({ code: notAccepted });
       } finally {
         primary.attempt(['kill', '-CONT', worker]);
         role.resume();
       }
-      const after = await serving(group(), 40_000);
+      const after = await serving(group(), wide);
       expect(after.standbys).toContain(primary);
       expect(await primary.value('SELECT count(*) FROM leased WHERE id = -15')).toBe(1);
       await session.end();
     });
 
     it('refuses what was sent to it while it was paused for longer than every timeout', async () => {
-      const { primary, standbys } = await serving(group(), 30_000);
+      const { primary, standbys } = await serving(group(), wide);
       await primary.query('CREATE TABLE IF NOT EXISTS leased (id serial PRIMARY KEY)');
       const session = await RecordedSession.open(primary);
       await session.simple('SET synchronous_commit = off');
       const role = stopRoleWorker(primary);
       try {
         await pauseContainer(primary.hostname);
-        await newPrimary(standbys, 20_000);
+        await newPrimary(standbys, wide);
         const outcome = refusal(session, 'INSERT INTO leased VALUES (-16)');
         docker(['unpause', primary.hostname]);
         expect(await outcome).toMatchObject({ code: notAccepted });
@@ -78,7 +78,7 @@ export function lease(group: () => ServerGroup): void {
         if (primary.inspect('{{.State.Paused}}') === 'true') docker(['unpause', primary.hostname]);
         role.resume();
       }
-      const after = await serving(group(), 40_000);
+      const after = await serving(group(), wide);
       expect(await after.primary.value('SELECT count(*) FROM leased WHERE id = -16')).toBe(0);
       await session.end();
     });

@@ -1,6 +1,6 @@
 /** New sessions at a server that was just elected (login_hold.c). */
 import { expect, it } from 'vitest';
-import { eventually } from '../../../support/eventually.js';
+import { eventually, wide } from '../../../support/eventually.js';
 import { docker, secrets } from '../../../support/node-container.js';
 import { openSession } from '../../../support/primary-connection.js';
 import { mustRun } from '../../../support/shell.js';
@@ -61,16 +61,16 @@ const signalStartup = (servers: readonly Server[], signal: 'STOP' | 'CONT') => {
 
 export function logins(group: () => ServerGroup): void {
   it('who comes to the elected server waits for its promotion, for half a second at most', async () => {
-    const { primary, standbys } = await serving(group(), 30_000);
+    const { primary, standbys } = await serving(group(), wide);
     const logged = standbys.map((standby) => standby.log().length);
     // no server is promoted until they resume
     signalStartup(standbys, 'STOP');
     const leave = standbys.map(keepComing);
     try {
       await mustRun('docker', ['kill', primary.hostname]);
-      const seen = await eventually('an election', () => election(standbys, logged), Boolean, 20_000);
+      const seen = await eventually('an election', () => election(standbys, logged), Boolean, wide);
       const { server, leads } = seen as Election;
-      await eventually('the wait to be over', Date.now, (now) => now > leads + 2 * held, 5_000);
+      await eventually('the wait to be over', Date.now, (now) => now > leads + 2 * held, wide);
       const logins = (await leave[server]?.()) ?? [];
       // The server holds them from a moment after its election on. An earlier one tells nothing: it may only be slow.
       const last = logins.findLast(({ began }) => began < leads + held);
@@ -79,9 +79,9 @@ export function logins(group: () => ServerGroup): void {
     } finally {
       await Promise.allSettled(leave.map(async (end) => end()));
       signalStartup(standbys, 'CONT');
-      await newPrimary(standbys, 20_000);
+      await newPrimary(standbys, wide);
       docker(['start', primary.hostname]);
-      await serving(group(), 40_000);
+      await serving(group(), wide);
     }
   });
 }

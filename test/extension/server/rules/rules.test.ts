@@ -1,6 +1,6 @@
 /** The safety rules that a server enforces. Each test has been seen to fail without its rule. */
-import { afterAll, beforeAll, beforeEach, describe, onTestFailed } from 'vitest';
-import { docker } from '../../../support/node-container.js';
+import { describe } from 'vitest';
+import { shareServers, type Forming } from '../../../support/shared-servers.js';
 import { ServerGroup } from '../server-group.js';
 import { barrier } from './barrier.js';
 import { crash } from './crash.js';
@@ -21,8 +21,8 @@ const patientReplay = () => [
 ];
 
 describe('three servers', () => {
-  const group = formed(async () => {
-    const three = await ServerGroup.create(['primary', 'replica1', 'replica2'], patientReplay);
+  const group = formed(async ({ own }) => {
+    const three = own(await ServerGroup.create(['primary', 'replica1', 'replica2'], patientReplay));
     await three.form();
     return three;
   });
@@ -39,8 +39,8 @@ describe('three servers', () => {
 });
 
 describe('one server', () => {
-  const group = formed(async () => {
-    const one = await ServerGroup.create(['primary']);
+  const group = formed(async ({ own }) => {
+    const one = own(await ServerGroup.create(['primary']));
     one.primary.configure();
     await one.initialize();
     await one.primary.query('SELECT pgraft_init()');
@@ -50,22 +50,14 @@ describe('one server', () => {
 });
 
 /** One group for all tests of a `describe`. */
-function formed(form: () => Promise<ServerGroup>): () => ServerGroup {
+function formed(form: (forming: Forming) => Promise<ServerGroup>): () => ServerGroup {
   let made: ServerGroup | undefined;
   const group = () => {
     if (made === undefined) throw new Error('the group was not formed; see the error of beforeAll');
     return made;
   };
-  beforeAll(async () => {
-    made = await form();
-  });
-  afterAll(() => made?.remove());
-  beforeEach(() => {
-    // a server that stays killed would fail all later tests, and bury the cause
-    onTestFailed(() => {
-      docker(['start', ...group().servers.map(({ hostname }) => hostname)]);
-    });
-    group().showLogsOnFailure();
+  shareServers(async (forming) => {
+    made = await form(forming);
   });
   return group;
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { afterEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../support/eventually.js';
+import { eventually, wide } from '../../../support/eventually.js';
 import { docker } from '../../../support/node-container.js';
 import { RecordedSession } from '../recorded-session.js';
 import type { Server, ServerGroup } from '../server-group.js';
@@ -22,11 +22,11 @@ export function streams(group: () => ServerGroup): void {
     let receivers: StoppedReceivers | undefined;
     afterEach(async () => {
       receivers?.resume();
-      await serving(group(), 40_000);
+      await serving(group(), wide);
     });
 
     it('confirms no commit while the standby itself does not', async () => {
-      const { primary, standbys } = await serving(group(), 30_000);
+      const { primary, standbys } = await serving(group(), wide);
       const [standby] = standbys as [Server];
       const session = await RecordedSession.open(primary);
       receivers = StoppedReceivers.at(standbys);
@@ -41,9 +41,9 @@ export function streams(group: () => ServerGroup): void {
         WHERE application_name = $1 AND state = 'streaming' AND flush_lsn >= $2::pg_lsn`;
       const look = async () =>
         (await primary.query<{ replied: string; sync_state: string }>(stream, [name, end])).rows[0];
-      const first = await eventually('a stream that has the commit', look, (row) => row !== undefined, 10_000);
+      const first = await eventually('a stream that has the commit', look, (row) => row !== undefined, wide);
       // its next reply comes after all that the first one can have released
-      await eventually('its next reply', look, (row) => row !== undefined && row.replied !== first?.replied, 10_000);
+      await eventually('its next reply', look, (row) => row !== undefined && row.replied !== first?.replied, wide);
       expect(session.received).toBe('');
       expect(first?.sync_state).toBe('async');
 
@@ -54,7 +54,7 @@ export function streams(group: () => ServerGroup): void {
     });
 
     it('is refused while the standby streams, although it says which promotion it follows', async () => {
-      const { primary, standbys } = await serving(group(), 30_000);
+      const { primary, standbys } = await serving(group(), wide);
       const [standby] = standbys as [Server];
       const { promotion_term } = await primary.status();
       const follow = `options='-c pgraft.follow_term=${promotion_term ?? 0}'`;

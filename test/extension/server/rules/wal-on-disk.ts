@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { eventually } from '../../../support/eventually.js';
+import { eventually, wide } from '../../../support/eventually.js';
 import { docker } from '../../../support/node-container.js';
 import type { Server, ServerGroup } from '../server-group.js';
 import { serving } from '../serving.js';
@@ -9,7 +9,7 @@ import { freezes, lsn, newPrimary } from './terms.js';
 export function walOnDisk(group: () => ServerGroup): void {
   describe('R2: WAL that a standby has received, but not replayed', () => {
     it('counts after the standby was killed, and makes it the primary, not a server that lacks it', async () => {
-      const { primary, standbys } = await serving(group(), 30_000);
+      const { primary, standbys } = await serving(group(), wide);
       const [holder, other] = standbys as [Server, Server];
       await primary.query('CREATE TABLE IF NOT EXISTS received (id serial PRIMARY KEY)');
       await holdReplay(primary, holder);
@@ -22,7 +22,7 @@ export function walOnDisk(group: () => ServerGroup): void {
         `${holder.name} to receive ${end}`,
         () => holder.value('SELECT pg_last_wal_receive_lsn() >= $1::pg_lsn', [end]),
         (received) => received === true,
-        10_000,
+        wide,
       );
       expect(await holder.value('SELECT pg_last_wal_replay_lsn() < $1::pg_lsn', [end])).toBe(true);
       const logged = holder.log().length;
@@ -30,7 +30,7 @@ export function walOnDisk(group: () => ServerGroup): void {
       docker(['start', holder.hostname]);
       docker(['network', 'connect', network, other.hostname]);
 
-      expect(await newPrimary([holder, other], 30_000)).toBe(holder);
+      expect(await newPrimary([holder, other], wide)).toBe(holder);
       expect(await holder.value('SELECT count(*) FROM received WHERE id = -2')).toBe(1);
       const reported = freezes(holder.log().slice(logged));
       expect(reported).not.toEqual([]);
@@ -39,7 +39,7 @@ export function walOnDisk(group: () => ServerGroup): void {
       await holder.query('ALTER SYSTEM RESET recovery_min_apply_delay');
       await holder.query('SELECT pg_reload_conf()');
       docker(['start', primary.hostname]);
-      await serving(group(), 40_000);
+      await serving(group(), wide);
     });
   });
 }
@@ -55,6 +55,6 @@ async function holdReplay(primary: Server, standby: Server): Promise<void> {
       return standby.value("SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'");
     },
     (event) => event === 'RecoveryApplyDelay',
-    10_000,
+    wide,
   );
 }
