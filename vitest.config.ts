@@ -3,7 +3,10 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { configDefaults, defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { byDepth } from './test/support/depth.js';
 import { seed } from './test/support/seed.js';
+import { FileTimes } from './test/tiers/file-times.js';
+import { FirstFailure } from './test/tiers/first-failure.js';
 import { SlowestFiles } from './test/tiers/slowest-files.js';
 import { Tally } from './test/tiers/tally.js';
 import { inside, matching } from './test/tiers/tiers.js';
@@ -22,8 +25,9 @@ const forClusters = Math.min(cores, 3);
 const alone = matching([
   'cluster/lifecycle',
   'cluster/sites',
-  ...inside('hosts', 'company dead-machines lifecycle move operate rig zones'),
-  ...inside('faults', 'failover new-voter operations running-cluster slow-replay stalls'),
+  ...inside('hosts', 'company dead-machines move operate rig zones'),
+  ...byDepth({ small: [], full: ['hosts/lifecycle'] }),
+  ...inside('faults', 'new-voter operations running-cluster slow-replay stalls'),
   ...inside('faults', 'backups consumers damage disk interruption kills large'),
 ]).map((file) => `test/${file}`);
 
@@ -34,19 +38,23 @@ const mocking = matching(['unit'])
 
 /** Begun in this order before the other files of their group, so that none is left for the end: a fresh clone has no timings. */
 const longest = matching([
+  ...inside('unit', 'node/sweeps scripts/sweeps'),
   ...inside('unit', 'node/rejoin node/loss node/own-checkpoint pooler/pgraft-pooler node/clone'),
   ...inside('unit', 'scripts/command-line node/last-resort node/reinit'),
   'provider/go',
   // the first needs only the compilers, and the second has the image built meanwhile
   ...inside('extension', 'schedules node/rejoin server/three-servers server/rules server/held-up node/refusal'),
   ...inside('extension', 'fuzz server/switchover server/guards restore/damage'),
+  'cluster/journey',
   ...inside('cluster', 'changes shared-cluster examples pooler upgrade-damaged upgrade upgrade-declared page'),
   ...inside('faults', 'verification losses'),
   'cluster/steps',
   'cluster/start',
-  ...inside('hosts', 'operate move'),
+  ...inside('hosts', 'operate move lifecycle'),
   ...inside('cluster', 'pooler-logins review identity'),
-  ...inside('faults', 'archive-faults linked-wal aged bulk-kills unreplayed-wal'),
+  ...inside('faults', 'archive-faults failover linked-wal aged answers bulk-kills unreplayed-wal new-primary'),
+  'cluster/tarball',
+  'hosts/tunnel',
 ]);
 
 class LongestFirst extends BaseSequencer {
@@ -69,14 +77,22 @@ const testPrograms: Plugin = {
   },
 };
 
+const seedProperties = 'test/support/seed-properties.ts';
+const reportLogs = 'test/support/report-logs.ts';
+
 /**
  * The projects of one order share its workers. What is cheap, and fails early, is done before servers are started.
  * Single servers and whole clusters use some of the same ports, so they never run side by side.
  */
 const functions = { sequence: { groupOrder: 1 }, maxWorkers: forFunctions, isolate: false, ...within(60 * seconds) };
 const provider = { sequence: { groupOrder: 2 }, maxWorkers: 2, ...within(3 * minutes) };
-const servers = { sequence: { groupOrder: 3 }, maxWorkers: forServers, ...within(3 * minutes) };
-const clusters = { sequence: { groupOrder: 4 }, maxWorkers: forClusters, ...within(5 * minutes) };
+const servers = { sequence: { groupOrder: 3 }, maxWorkers: forServers, ...within(5 * minutes) };
+const clusters = {
+  sequence: { groupOrder: 4 },
+  maxWorkers: forClusters,
+  setupFiles: reportLogs,
+  ...within(10 * minutes),
+};
 const oneCluster = {
   ...clusters,
   sequence: { groupOrder: 5 },
@@ -88,11 +104,11 @@ export default defineConfig({
   test: {
     // a commit during the run changes nothing
     env: { PGRAFT_TEST_SEED: String(seed) },
-    reporters: ['default', new SlowestFiles(), new Tally()],
+    reporters: ['default', new FileTimes(), new SlowestFiles(), new FirstFailure(), new Tally()],
     sequence: { sequencer: LongestFirst },
     projects: [
-      { test: { ...level('unit'), ...functions, globalSetup: 'test/unit/node/jq.ts' } },
-      { test: { name: 'unit-isolated', include: mocking, ...functions, isolate: true } },
+      { test: { ...level('unit'), ...functions, setupFiles: seedProperties, globalSetup: 'test/unit/node/jq.ts' } },
+      { test: { name: 'unit-isolated', include: mocking, ...functions, setupFiles: seedProperties, isolate: true } },
       { test: { ...level('stack'), ...functions } },
       {
         plugins: [testPrograms],
@@ -104,7 +120,7 @@ export default defineConfig({
         },
       },
       { test: { ...level('provider'), ...provider } },
-      { test: { ...level('extension'), ...servers, setupFiles: 'test/support/find-none.ts' } },
+      { test: { ...level('extension'), ...servers, setupFiles: [reportLogs, 'test/support/find-none.ts'] } },
       ...['cluster', 'faults', 'hosts'].flatMap((name) => [
         { test: { ...level(name), ...clusters } },
         { test: { name: `${name}-alone`, include: alone.filter(isOf(name)), ...oneCluster } },
