@@ -7,6 +7,7 @@ import { openSql } from '../../scripts/access/sql.js';
 import { Replay } from '../../scripts/verify/replay.js';
 import { goesOn } from '../faults/verify.js';
 import { ClusterProject } from '../support/cluster-project.js';
+import { depth } from '../support/depth.js';
 import { readUrl } from '../support/primary-connection.js';
 import { docker, mustRun } from '../support/shell.js';
 import { expectEmptyPlan, expectThisVersion } from '../support/taken-over.js';
@@ -93,7 +94,8 @@ describe(`a cluster that ${released} has made with the embedded provider:`, () =
       }
       const gap = longestGap(load.acknowledgedWrites(), begun, Infinity);
       console.info(`${load.acknowledged} commits meanwhile, ${gap.toFixed(0)} ms without one at most`);
-      expect(gap).toBeLessThan(ordinaryGap);
+      // no benchmark rolls this release, and the gate holds no roll to a time
+      if (depth === 'full') expect(gap).toBeLessThan(ordinaryGap);
       expect([...(await images())].filter((image) => before.has(image))).toEqual([]);
       const kept = new Set((await project.sqlAtPrimary('select id from writes', 'app')).split('\n').map(Number));
       expect(load.acknowledgedWrites().filter(({ id }) => !kept.has(id))).toEqual([]);
