@@ -144,6 +144,7 @@ it(
         `p99 of the transactions during them: ${p99(commits.filter(isHurried))}`,
         `p99 of the others: ${p99(commits.filter((commit) => !isHurried(commit)))}`,
         `rewinds: ${linesWith('pg_rewind: Done!').length}; clones for any reason:`,
+        ...linesWith('pg_rewind: error'),
         ...linesWith('clones instead'),
         ...linesWith('has to be cloned'),
       ].join('\n'),
