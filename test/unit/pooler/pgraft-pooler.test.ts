@@ -10,6 +10,8 @@ import { eventually } from '../../support/eventually.js';
 const script = fileURLToPath(new URL('../../../images/pooler/pgraft-pooler', import.meta.url));
 const deadline = 20_000;
 const servers = ['one', 'two', 'three'];
+/** For fakes that poll: the program `sleep` would be started over a hundred times a second. */
+const sleep = 'exec {idle}<> <(:); sleep() { read -r -t "$1" -u "$idle" || true; }';
 
 let root: string;
 let running: ChildProcess | undefined;
@@ -60,7 +62,8 @@ beforeEach(() => {
   // a server sends keepalive lines, and nothing at all while the file `frozen-<server>` exists
   program(
     'curl',
-    `url="\${@: -1}"; host="\${url#http://}"; host="\${host%%:*}"
+    `${sleep}
+     url="\${@: -1}"; host="\${url#http://}"; host="\${host%%:*}"
      [[ $url == */events ]] && exec <"${root}/news-$host" || exec <"${root}/positions-$host"
      while sleep 0.05; do
        [[ ! -e "${root}/frozen-$host" ]] || continue
@@ -80,7 +83,7 @@ beforeEach(() => {
   );
   program('pgraft-lookup', 'exec sleep 600');
   const reload = `grep ^server_lifetime ${root}/var/lib/pgraft-pooler/pgbouncer.ini >>${root}/reloads.log`;
-  const body = `trap "${reload}" HUP; trap exit INT; touch ${root}/reloads.log; while :; do sleep 0.02; done`;
+  const body = `${sleep}; trap "${reload}" HUP; trap exit INT; touch ${root}/reloads.log; while :; do sleep 0.02; done`;
   // a shell cannot trap a signal that was ignored when it started; PgBouncer can
   program('pgbouncer', `exec env --default-signal=INT,HUP bash -c '${body}'`);
 });
