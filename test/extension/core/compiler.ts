@@ -6,8 +6,9 @@ import type { Outcome } from '../sentences.js';
 export const source = fileURLToPath(new URL('../../../images/server/pgraft', import.meta.url));
 const compileDeadline = 120_000;
 
+/** A sanitizer's report needs only the lines. Tracking the variables too can double the time of a compilation. */
 const flags = [
-  ...['-std=c11', '-O1', '-g', '-Wall', '-Wextra', '-Werror', '-Wshadow', '-Wconversion', '-Wmissing-prototypes'],
+  ...['-std=c11', '-O1', '-g1', '-Wall', '-Wextra', '-Werror', '-Wshadow', '-Wconversion', '-Wmissing-prototypes'],
   ...['-fsanitize=address,undefined', '-fno-sanitize-recover=all', `-I${source}`],
 ];
 
