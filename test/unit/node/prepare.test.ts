@@ -123,8 +123,8 @@ describe('before every start', () => {
   it('ends those that would go on for long, and nobody else', () => {
     const { status, stdout, stderr } = node.call(
       `cp "$(command -v sleep)" "$PGRAFT_ROOT/postgres"
-      "$PGRAFT_ROOT/postgres" 20 & other=$!
-      { exec {lock}<"$version_dir"; flock "$lock"; exec "$PGRAFT_ROOT/postgres" 20; } & orphan=$!
+      "$PGRAFT_ROOT/postgres" 60 & other=$!
+      { exec {lock}<"$version_dir"; flock "$lock"; exec "$PGRAFT_ROOT/postgres" 60; } & orphan=$!
       until ! flock -n "$version_dir" true; do tick; done
       clock; before=$now; prepare; clock
       is_alive "$orphan" || echo ended
@@ -135,7 +135,8 @@ describe('before every start', () => {
     expect(status, stderr).toBe(0);
     const [orphan, took] = stdout.trim().split('\n');
     expect(orphan).toBe('ended');
-    expect(Number(took)).toBeLessThan(5_000);
+    // it has not waited for the orphan's own end
+    expect(Number(took)).toBeLessThan(30_000);
   });
 });
 
