@@ -206,7 +206,7 @@ export function matching(patterns: readonly string[]): string[] {
   });
 }
 
-/** A folder named `sweeps` holds what tries every step of a script. That takes minutes, so it is an acceptance test. */
+/** A folder named `sweeps` holds what tries every step or variant of a script. That takes minutes, so it is an acceptance test. */
 export function quickFiles(): string[] {
   return matching(quick).filter((file) => !file.includes('/sweeps/'));
 }
