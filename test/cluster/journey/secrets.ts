@@ -1,5 +1,5 @@
 /** The steps that replace a secret. */
-import type { TLSSocket } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import pg from 'pg';
 import { expect } from 'vitest';
 import { outcomeOf } from '../../support/declared-roles.js';
@@ -57,7 +57,9 @@ async function fingerprintAt({ clients }: Team, port: number): Promise<string> {
   const client = new pg.Client(clients.login('app', port));
   await client.connect();
   try {
-    return (client.connection.stream as TLSSocket).getPeerCertificate().fingerprint256;
+    const { stream } = client.connection;
+    if (!(stream instanceof TLSSocket)) throw new Error(`port ${port} does not encrypt`);
+    return stream.getPeerCertificate().fingerprint256;
   } finally {
     await client.end();
   }
