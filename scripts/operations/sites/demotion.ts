@@ -5,8 +5,8 @@ import { answeringObjects } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
-import { spreadServerRecords } from '../../access/server-records.js';
-import { readSite, writeSite, type Demotion } from '../../access/site.js';
+import { updateServerRecord } from '../../access/server-records.js';
+import { readSite, siteRecord, writeSite, type Demotion } from '../../access/site.js';
 import { primaryOf, type ClusterView } from '../../access/view.js';
 import { awaitPrimary, findPrimary } from '../../catalog/session.js';
 import { messageOf, unlessRefusal, UserError } from '../../lib/errors.js';
@@ -158,8 +158,11 @@ export class Source {
     const { prefix, docker, clock } = live;
     const demotion = await this.#demotionFor(asker);
     if (demotion !== undefined && demotion.id !== asker.id) throw anotherPromotion(prefix, demotion);
-    // an interrupted undo may have removed the record from only a minority
-    await (demotion === undefined ? spreadServerRecords(prefix, docker) : this.#unmark(demotion));
+    if (demotion !== undefined) await this.#unmark(demotion);
+    // an interrupted demotion may have written its record on only a minority, and an interrupted undo removed it there
+    await updateServerRecord(prefix, docker, siteRecord, async (site) =>
+      Promise.resolve({ ...site, demotion: undefined }),
+    );
     const view = await report.step(`cluster ${prefix} accepts writes`, async (progress) =>
       settle(openWatch(live, clock), clock, progress),
     );
@@ -195,7 +198,6 @@ export class Source {
     }
     // before the end is forgotten, so that an interrupted undo finds the gap again
     await this.#reportGap(demotion);
-    await writeSite(prefix, docker, {});
   }
 
   /** It only warns, because the others can elect without that server. */

@@ -75,6 +75,17 @@ describe('the undo of a promotion (R46)', () => {
     await expect(world.command(east, async ({ docker }) => readSite('east', docker))).resolves.toEqual({});
   });
 
+  it('does not spread a demotion that only a stopped server has', async () => {
+    const { world, east, promote, undo } = twoSites();
+    const repair = world.fail(/east [23] record site/);
+    await expect(promote()).rejects.toThrow('cannot be written on a majority');
+    repair();
+    east.server(1).condition = 'stopped';
+    await expect(undo()).rejects.toThrow('east-primary');
+    east.server(1).condition = 'running';
+    await expect(world.command(east, async ({ docker }) => readSite('east', docker))).resolves.toEqual({});
+  });
+
   it('brings the declared delay back', async () => {
     const { world, west, promote, undo } = twoSites({ standbyOf: { cluster: 'east', delay: '1h' } });
     await world.interrupt(/demotion archive/, promote);
