@@ -31,7 +31,7 @@ export const restoreCopy: Step = {
   commands: ['restore', 'adopt', 'destroy'],
   needs: 'serving',
   async take(team) {
-    const { app } = team.sites;
+    const { app, store } = team.sites;
     const copy = `${app.prefix}-copy`;
     const acknowledged = team.clients.load.acknowledgedWrites();
     // the copy gets the first free ports from a hundred above these
@@ -41,7 +41,7 @@ export const restoreCopy: Step = {
       PGRAFT_POSTGRES_PORT: `${postgresPort - 100}`,
       PGRAFT_RAFT_PORT: `${raftPort - 100}`,
     };
-    await team.type(0, ['restore', '--to', 'latest', '--as', copy], { env: size });
+    await store.during(copy, async () => team.type(0, ['restore', '--to', 'latest', '--as', copy], { env: size }));
     const present = JSON.parse(await app.sql(`select json_agg(r) from (${rangesQuery}) r`, copy)) as Range[];
     expect(findLost(acknowledged, present)).toEqual([]);
 
@@ -50,6 +50,7 @@ export const restoreCopy: Step = {
     const servers = await app.servers(copy);
     expect((await team.type(0, ['adopt'], ofCopy)).stdout).toContain('**No change**');
     expect(await app.servers(copy)).toEqual(servers);
+    await store.leave(copy);
     await team.type(0, ['destroy', '--yes'], ofCopy);
     expect(await objectsWith(`name=${copy}`)).toEqual([]);
   },

@@ -46,8 +46,7 @@ export class Clients {
     this.#logins.set('app', login);
     for (const role of Object.keys(example.roles)) await this.learnPassword(role);
     await this.#must('shop', 'create table orders (id int primary key)');
-    await this.#must('cdc', "select pg_create_logical_replication_slot('audit', 'test_decoding', failover => true)");
-    this.#hasSlot = true;
+    await this.createSlot();
     const { east, west } = this.team.ports;
     const ports = [east.postgres, east.postgres + 1, east.postgres + 2, west.postgres];
     this.#load = await WriteLoad.begin({
@@ -73,6 +72,11 @@ export class Clients {
     const login = this.#logins.get(role);
     if (login === undefined) throw new Error(`no client knows the password of ${role}`);
     return { ...login, host, port, ssl: { ca: this.#ca } };
+  }
+
+  async createSlot(): Promise<void> {
+    await this.#must('cdc', "select pg_create_logical_replication_slot('audit', 'test_decoding', failover => true)");
+    this.#hasSlot = true;
   }
 
   async dropSlot(): Promise<void> {

@@ -69,6 +69,10 @@ export const recover: Step = {
     expect(survivor).toContain(advised);
     await team.must('recover', survivor);
     expect(await team.primary()).toBe(survivor);
+    // a recovery gives up every slot, and the cluster is not healthy until somebody has taken note of that
+    expect((await team.type(1, ['status'])).stdout).toContain('audit');
+    await team.must('psql', '--', '-c', "delete from pgraft_lost_slots where slot_name = 'audit'");
+    await team.clients.createSlot();
     // the new archive has none yet
     await team.must('backup');
   },
