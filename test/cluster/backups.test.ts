@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProject } from '../support/cluster-project.js';
+import { emptyVolumeOf } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { docker, dockerLines, mustRun } from '../support/shell.js';
@@ -169,11 +170,7 @@ describe('a cluster with backups', () => {
     await project.sqlAtPrimary('create table only_archived as select 9 as id', 'app');
     await docker('exec', lost[0] ?? '', 'pgbackrest', '--stanza=pgraft', 'check');
     await docker('kill', ...lost);
-    const image = await docker('inspect', '--format', '{{.Image}}', project.container(survivor));
-    for (const container of lost) {
-      const empty = ['--entrypoint', 'find', image, '/volume', '-mindepth', '1', '-delete'];
-      await docker('run', '--rm', '--volume', `${container}-data:/volume`, ...empty);
-    }
+    for (const container of lost) await emptyVolumeOf(container);
     await docker('start', project.container(survivor), ...lost);
     const advice = async () => (await project.npm('recover')).output;
     await eventually('the advice', advice, (text) => text.includes(`npm run recover -- ${survivor}`), 60_000);

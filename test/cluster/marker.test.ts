@@ -5,8 +5,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { statePath } from '../../cluster/state-path.js';
 import { ClusterProject } from '../support/cluster-project.js';
-import { objectsWith, removeObjectsWith } from '../support/docker-objects.js';
-import { ensureImage } from '../support/image.js';
+import { emptyVolumeOf, objectsWith, removeObjectsWith } from '../support/docker-objects.js';
 import { OwnApp } from '../support/own-app.js';
 import { docker, type Ended } from '../support/shell.js';
 
@@ -151,8 +150,7 @@ describe('in a stack of your own, a deploy from a fresh checkout', () => {
 
   it('refuses the next loss although that line has stayed, also where an empty volume is left', async () => {
     await docker('rm', '--force', server());
-    const mount = ['--volume', `${server()}-data:/data`, '--network', 'none'];
-    await docker('run', '--rm', ...mount, '--entrypoint', 'find', ensureImage(), '/data', '-mindepth', '1', '-delete');
+    await emptyVolumeOf(server());
     declare({ beginEmpty: 'a test' });
     const refused = await app.deploy();
     expect(words(refused)).toContain(`no server was changed: cluster ${app.prefix} has formed, and no declared server`);

@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { readPreference } from '../../scripts/access/preference.js';
+import { emptyVolumeOf } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
 import { OwnApp } from '../support/own-app.js';
 import { docker } from '../support/shell.js';
@@ -85,23 +86,7 @@ it('another value moves nothing while failover is paused, and replaces no server
 
 it('recover keeps it', async () => {
   await docker('stop', server('primary'), server('replica2'));
-  for (const name of ['primary', 'replica2']) {
-    const volume = `${server(name)}-data:/volume`;
-    const image = await docker('inspect', '--format', '{{.Image}}', server(name));
-    await docker(
-      'run',
-      '--rm',
-      '--volume',
-      volume,
-      '--entrypoint',
-      'find',
-      image,
-      '/volume',
-      '-mindepth',
-      '1',
-      '-delete',
-    );
-  }
+  for (const name of ['primary', 'replica2']) await emptyVolumeOf(server(name));
   await docker('start', server('primary'), server('replica2'));
   await must('recover', 'replica1');
   expect(await preference()).toMatchObject({ ids: [3] });

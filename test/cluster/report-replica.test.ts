@@ -1,6 +1,7 @@
 /** `reportReplicas` in a user's own stack, from the first deploy to a recovery. The tests follow each other. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { byDepth } from '../support/depth.js';
+import { emptyVolumeOf } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
 import { OwnApp } from '../support/own-app.js';
 import { openSession, type Login } from '../support/primary-connection.js';
@@ -171,11 +172,7 @@ it('recover promotes it when every voter has lost its data, and reinit takes the
   const rows = await app.sql('select count(*) from writes');
   const lost = ['primary', 'replica1', 'replica2'].map(server);
   await docker('stop', ...lost);
-  for (const name of lost) {
-    const image = await docker('inspect', '--format', '{{.Image}}', name);
-    const empty = ['--entrypoint', 'find', image, '/volume', '-mindepth', '1', '-delete'];
-    await docker('run', '--rm', '--volume', `${name}-data:/volume`, ...empty);
-  }
+  for (const name of lost) await emptyVolumeOf(name);
   await docker('start', ...lost);
   await must('recover', 'replica3');
   expect([await app.primary(), await voters()]).toEqual([server('replica3'), '1234']);

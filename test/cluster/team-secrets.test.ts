@@ -3,7 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { generateSecrets, readSecrets, type Secrets } from '../../scripts/state/secrets.js';
 import { outcomeOf } from '../support/declared-roles.js';
-import { removeObjectsWith } from '../support/docker-objects.js';
+import { emptyVolumeOf, removeObjectsWith } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
 import { ensureImage } from '../support/image.js';
 import { OwnApp } from '../support/own-app.js';
@@ -254,10 +254,7 @@ it(
     await docker('stop', survivor);
     await succeeds('rotate-password', 'app');
     await docker('kill', ...lost);
-    for (const container of lost) {
-      const empty = ['--entrypoint', 'find', ensureImage(), '/volume', '-mindepth', '1', '-delete'];
-      await docker('run', '--rm', '--network', 'none', '--volume', `${container}-data:/volume`, ...empty);
-    }
+    for (const container of lost) await emptyVolumeOf(container);
     await docker('start', survivor, ...lost);
     rmSync(site.file(''), { recursive: true });
     const advice = async () => (await app.command(['recover'])).output;

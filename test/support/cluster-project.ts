@@ -15,7 +15,7 @@ import { linkMirror, originVariable } from '../../base/docker-provider.mjs';
 import { ensureBuilt } from '../../setup/dist.mjs';
 import { ensureEmbedded } from '../../setup/embedded.mjs';
 import { readEnvFile, updateEnvFile } from '../../base/env-file.mjs';
-import { objectsWith, removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
+import { logsOf, objectsWith, removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
 import { ensureImage } from './image.js';
 import { inheritedVariables } from './inherited-variables.js';
 import { releasePorts, takeAll } from './ports.js';
@@ -232,11 +232,7 @@ export class ClusterProject {
 
   /** What every server said last; for the report of a failed test. */
   async logs(): Promise<string> {
-    const names = await dockerLines('ps', '--all', '--filter', label(this.prefix), '--format', '{{.Names}}');
-    const tails = names.map(
-      async (name) => `--- ${name}\n${(await run('docker', ['logs', '--tail', '60', name])).output}`,
-    );
-    return (await Promise.all(tails)).join('\n');
+    return logsOf(label(this.prefix));
   }
 
   /** Remove the cluster and the project, also after a failed test; `npm run destroy`, which takes its time, has tests of its own. */

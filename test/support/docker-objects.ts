@@ -3,8 +3,9 @@ import { clusterLabel } from '../../cluster/topology.js';
 import { holderLabels } from '../../scripts/access/protection.js';
 import { lockLabel } from '../../scripts/operations/machines/lock-container.js';
 import { eventually } from './eventually.js';
-import { keepLogOfRemoved, linesOfLog } from './server-logs.js';
-import { dockerLines, run } from './shell.js';
+import { ensureImage } from './image.js';
+import { keepLogOfRemoved, linesOfLog, logTail } from './server-logs.js';
+import { docker, dockerLines, run } from './shell.js';
 
 const kinds = [
   { list: ['ps', '--all', '--format', '{{.Names}}'], remove: ['rm', '--force', '--volumes'] },
@@ -40,7 +41,7 @@ export async function holdersOf(prefix: string): Promise<string[]> {
 export async function removeObjectsWith(filter: string): Promise<void> {
   const holders = filter.replace(`label=${clusterLabel}=`, `label=${holderLabels.prefix}=`);
   if (holders !== filter) {
-    await keepLogsOf(filter);
+    for (const { name, log } of await readLogs(filter)) keepLogOfRemoved(name, log);
     await removeObjectsWith(holders);
   }
   for (const { list, remove } of kinds)
@@ -60,11 +61,25 @@ export function isAbandoned(name: string): boolean {
   return pid !== undefined && !isRunning(Number(pid));
 }
 
-/** Whatever Docker answers: the removal after it waits for an engine that is away. */
-async function keepLogsOf(filter: string): Promise<void> {
+/** What the containers that match `filter` said last. */
+export async function logsOf(filter: string): Promise<string> {
+  return (await readLogs(filter)).map(({ name, log }) => logTail(name, log)).join('\n');
+}
+
+/** As a new disk would be. The server's container must be stopped or gone. */
+export async function emptyVolumeOf(server: string): Promise<void> {
+  const empty = ['--entrypoint', 'find', ensureImage(), '/volume', '-mindepth', '1', '-delete'];
+  await docker('run', '--rm', '--network', 'none', '--volume', `${server}-data:/volume`, ...empty);
+}
+
+/** Whatever Docker answers: an engine that is away must not hide the failure, or stop the removal that waits for it. */
+async function readLogs(filter: string): Promise<{ name: string; log: string }[]> {
   const { stdout } = await run('docker', ['ps', '--all', '--filter', filter, '--format', '{{.Names}}']);
-  for (const name of stdout.split('\n').filter(Boolean))
-    keepLogOfRemoved(name, (await run('docker', ['logs', '--tail', String(linesOfLog), name])).output);
+  const read = async (name: string) => ({
+    name,
+    log: (await run('docker', ['logs', '--tail', String(linesOfLog), name])).output,
+  });
+  return Promise.all(stdout.split('\n').filter(Boolean).map(read));
 }
 
 /** Tests that begin side by side remove the same things: what Docker refuses since another one is at it is looked at again. */

@@ -15,7 +15,7 @@ export interface Forming {
 
 /**
  * Forms the servers before the first case, and removes them after the last. After a failed case it prints their logs,
- * removes them and forms new ones: nobody knows what that case has left undone.
+ * removes them and forms new ones: what that case has left undone is unknown.
  *
  * @param form makes everything that the cases count on
  * @param heal takes the place of forming new servers, where cases build on each other

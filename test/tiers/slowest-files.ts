@@ -20,8 +20,8 @@ export class SlowestFiles implements Reporter {
   }
 }
 
-/** With the time to load the file, in which a test program of the core is compiled. */
-function secondsOf(module: TimedFile): number {
+/** With its hooks, and with the time to load the file, in which a test program of the core is compiled. */
+export function secondsOf(module: TimedFile): number {
   const { collectDuration, duration } = module.diagnostic();
   return (collectDuration + duration) / 1_000;
 }

@@ -1,8 +1,8 @@
 /** The steps that break servers, and repair them. */
 import { expect } from 'vitest';
 import { fill } from '../../faults/verification/tamper.js';
+import { emptyVolumeOf } from '../../support/docker-objects.js';
 import { eventually } from '../../support/eventually.js';
-import { ensureImage } from '../../support/image.js';
 import { docker } from '../../support/shell.js';
 import type { Step } from './step.js';
 
@@ -11,9 +11,7 @@ const deadline = 120_000;
 /** They stay stopped. */
 async function loseDisks(servers: readonly string[]): Promise<void> {
   await docker('kill', ...servers);
-  const empty = ['--entrypoint', 'find', ensureImage(), '/volume', '-mindepth', '1', '-delete'];
-  for (const server of servers)
-    await docker('run', '--rm', '--network', 'none', '--volume', `${server}-data:/volume`, ...empty);
+  for (const server of servers) await emptyVolumeOf(server);
 }
 
 export const start: Step = {

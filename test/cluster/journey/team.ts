@@ -1,7 +1,8 @@
 /** A team's app: installed from the tarball, with a remote state, a store, and a cluster for each of two sites. */
 import { expect } from 'vitest';
 import { example } from '../../support/declared-roles.js';
-import { docker, dockerLines, run, type Ended, type RunOptions } from '../../support/shell.js';
+import { logsOf } from '../../support/docker-objects.js';
+import { docker, type Ended, type RunOptions } from '../../support/shell.js';
 import { startBackend, type StateBackend } from '../../support/state-backend.js';
 import { TwoSites, type SiteName } from '../sites/two-sites.js';
 import { Clients, type SitePorts } from './clients.js';
@@ -110,8 +111,8 @@ export class Team {
   }
 
   /** The answer of each server, in database `app`. */
-  async askEach(text: string): Promise<(string | undefined)[]> {
-    return Promise.all((await this.servers()).map(async (server) => this.sites.ask(server, text)));
+  async askEach(text: string, site = this.serving): Promise<(string | undefined)[]> {
+    return Promise.all((await this.sites.servers(site)).map(async (server) => this.sites.ask(server, text)));
   }
 
   /** What changes when a server is replaced or restarted. */
@@ -128,12 +129,7 @@ export class Team {
 
   /** What every container said last. */
   async logs(): Promise<string> {
-    const filter = `name=${this.sites.app.prefix}`;
-    const names = await dockerLines('ps', '--all', '--filter', filter, '--format', '{{.Names}}');
-    const tails = names.map(
-      async (name) => `--- ${name}\n${(await run('docker', ['logs', '--tail', '40', name])).output}`,
-    );
-    return (await Promise.all(tails)).join('\n');
+    return logsOf(`name=${this.sites.app.prefix}`);
   }
 
   async close(): Promise<void> {

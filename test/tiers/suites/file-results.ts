@@ -1,6 +1,7 @@
 /** Notes each test file as it ends. Vitest's own JSON leaves out the time of hooks, in which clusters are deployed. */
 import { appendFileSync, readFileSync } from 'node:fs';
 import type { Reporter, TestModule } from 'vitest/node';
+import { secondsOf } from '../slowest-files.js';
 import { fileResult, type FileResult } from './results.js';
 
 /** Names the file to which the reporter appends. */
@@ -10,12 +11,11 @@ export class FileResults implements Reporter {
   constructor(private readonly path: string) {}
 
   onTestModuleEnd(module: TestModule): void {
-    const { collectDuration, duration } = module.diagnostic();
     const tests = [...module.children.allTests()];
     const passed = tests.filter((test) => test.result().state === 'passed').length;
     const result: FileResult = {
       file: module.relativeModuleId.replace(/^test\//, ''),
-      seconds: Math.round((collectDuration + duration) / 100) / 10,
+      seconds: Number(secondsOf(module).toFixed(1)),
       passed,
       // a skipped test has failed, and a file can fail without a test
       failed: Math.max(tests.length - passed, module.ok() ? 0 : 1),
