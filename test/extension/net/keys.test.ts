@@ -1,8 +1,8 @@
 /** Key rotation in a running group. core/keys.h explains why each step must finish everywhere before the next. */
 import { createHmac } from 'node:crypto';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { eventually, wide } from '../../support/eventually.js';
-import { showLogsOfFailed } from '../../support/failed-logs.js';
+import { shareServers } from '../../support/shared-servers.js';
 import { MemberGroup, type Member } from './member-group.js';
 
 const ids = [1, 2, 3];
@@ -15,16 +15,12 @@ describe('three members whose key is changed', () => {
   const held = new Map(ids.map((id) => [id, first]));
   /** A restart replaces a member in the group, and with it what it has said. */
   const killed: Member[] = [];
-  beforeAll(async () => {
-    group = await MemberGroup.create(ids.length, undefined, [], wide);
+  shareServers(async ({ own }) => {
+    group = own(await MemberGroup.create(ids.length, undefined, [], wide));
     await group.member(1).shows('a lease', ({ lease }) => lease > 0);
     group.member(1).tell('promote');
     for (const member of group.members) await member.shows('a promotion', ({ heartbeat }) => heartbeat.promotion !== 0);
   });
-  afterAll(() => {
-    group.remove();
-  });
-  showLogsOfFailed(() => group);
 
   const fingerprints = (letters: string) =>
     Array.from(letters).map((letter) =>
@@ -55,24 +51,21 @@ describe('three members whose key is changed', () => {
     for (const member of group.members) expect((await member.status()).keys).toEqual(fingerprints(first));
   });
 
-  describe.each(steps)('by the step "%s"', (letters) => {
-    it.each(ids)('given to node %i as it runs: it and a restarted peer authenticate each other', async (id) => {
-      const member = group.member(id);
-      member.tell(`keys ${letters}`);
-      const { term } = await member.shows('the keys', ({ keys }) => keys.join() === fingerprints(letters).join());
-      held.set(id, letters);
-      await allConnected();
-      expect((await member.status()).term, 'nobody stood for it').toBe(term);
-      await comesBack((id % ids.length) + 1);
-    });
-  });
-
-  it('never refused each other', () => {
+  it('authenticate each other at each step, also after a restart, and then refuse the former key', async () => {
+    for (const letters of steps) {
+      for (const id of ids) {
+        const member = group.member(id);
+        member.tell(`keys ${letters}`);
+        const { term } = await member.shows('the keys', ({ keys }) => keys.join() === fingerprints(letters).join());
+        held.set(id, letters);
+        await allConnected();
+        expect((await member.status()).term, `the term after "${letters}" on node ${id}`).toBe(term);
+        await comesBack((id % ids.length) + 1);
+      }
+    }
     for (const { id, said } of [...killed, ...group.members])
       expect(said.join('\n'), `node ${id}`).not.toContain('not authenticated');
-  });
 
-  it('refuse one that still has the former key, and are refused by it', async () => {
     group.signal('KILL', [group.member(3)]);
     const outdated = await group.startWithKeys(3, first);
     const others = [group.member(1), group.member(2)];

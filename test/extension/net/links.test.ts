@@ -1,7 +1,7 @@
 /** TLS is turned on in a running group, step by step (core/links.h). The members run without PostgreSQL. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { eventually, wide } from '../../support/eventually.js';
-import { showLogsOfFailed } from '../../support/failed-logs.js';
+import { shareServers } from '../../support/shared-servers.js';
 import { leading, MemberGroup, type Member } from './member-group.js';
 
 /** Long enough that an earlier election can only have the cause under test. */
@@ -10,7 +10,6 @@ const electionTimeout = 3_000;
 const allStreams = 8;
 
 let group: MemberGroup;
-showLogsOfFailed(() => group);
 
 async function promote(leader: Member, members: readonly Member[]): Promise<void> {
   await leader.shows('a lease', ({ lease }) => lease > 0);
@@ -19,12 +18,9 @@ async function promote(leader: Member, members: readonly Member[]): Promise<void
 }
 
 describe('three members that turn on TLS', () => {
-  beforeAll(async () => {
-    group = await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=accept'], wide);
+  shareServers(async ({ own }) => {
+    group = own(await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=accept'], wide));
     await promote(group.member(1), group.members);
-  });
-  afterAll(() => {
-    group.remove();
   });
 
   const step = async (member: Member, links: string) => {
@@ -38,18 +34,27 @@ describe('three members that turn on TLS', () => {
       await member.shows('plain streams only', ({ plain, tunnels }) => plain === allStreams && tunnels === 0);
   });
 
-  it.each(['dial', 'require'])('have only streams with TLS after the step %s, and no election', async (links) => {
+  const stepAll = async (links: string) => {
     for (const member of group.members) await step(member, links);
     for (const member of group.members) {
       const status = await member.shows(
-        'TLS only',
+        `TLS only after the step ${links}`,
         ({ plain, tunnels, connected }) => plain === 0 && tunnels === allStreams && connected === 2,
       );
       expect(status).toMatchObject({ term: 1, leader: 1, refused: 0 });
     }
-  });
+  };
+  /** Members that replace those of a failed case begin in plain text again. */
+  const requireTls = async () => {
+    if ((await group.member(1).status()).links === 'require') return;
+    await stepAll('dial');
+    await stepAll('require');
+  };
+
+  it('have only streams with TLS after the steps dial and require, and no election', requireTls);
 
   it('keep their step if the file cannot be used', async () => {
+    await requireTls();
     group.member(2).tell('links none');
     expect((await group.member(2).status()).links).toBe('require');
     await eventually(
@@ -61,7 +66,8 @@ describe('three members that turn on TLS', () => {
     await step(group.member(2), 'require');
   });
 
-  it('replace a killed leader because its link was closed, not after a timeout', async () => {
+  it('replace a killed leader because its link was closed, and refuse its return in plain text', async () => {
+    await requireTls();
     const followers = [group.member(2), group.member(3)];
     group.signal('KILL', [group.member(1)]);
     const look = async () => (await Promise.all(followers.map((one) => one.status()))).find((s) => s.role === leading);
@@ -69,9 +75,7 @@ describe('three members that turn on TLS', () => {
     const said = () => followers.flatMap((one) => one.said).join('\n');
     const verdict = /node 1, the leader, is taken for dead: .* after its link was closed/;
     await eventually('the verdict on the leader', said, (text) => verdict.test(text), wide);
-  });
 
-  it('refuse a member that comes back in plain text, until it dials with TLS', async () => {
     await group.start(1);
     await group.member(2).shows('a refusal', ({ refused }) => refused > 0);
     expect((await group.member(1).status()).connected).toBe(0);
@@ -81,11 +85,8 @@ describe('three members that turn on TLS', () => {
 });
 
 describe('members with TLS whose ids begin at 2', () => {
-  beforeAll(async () => {
-    group = await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=require', 'WITHOUT_NODE_1=yes'], wide);
-  });
-  afterAll(() => {
-    group.remove();
+  shareServers(async ({ own }) => {
+    group = own(await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=require', 'WITHOUT_NODE_1=yes'], wide));
   });
 
   it('form a group of themselves, which the lowest id leads', async () => {

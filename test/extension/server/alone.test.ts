@@ -1,6 +1,7 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { wide } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
+import { shareServers } from '../../support/shared-servers.js';
 import { raftState, ServerGroup, type Server } from './server-group.js';
 
 const readOnly = '25006';
@@ -11,16 +12,10 @@ describe('a server without an initial cluster', () => {
   let group: ServerGroup;
   const server = () => group.primary;
 
-  beforeAll(async () => {
-    group = await ServerGroup.create(['primary']);
+  shareServers(async ({ own }) => {
+    group = own(await ServerGroup.create(['primary']));
     server().configure();
     await group.initialize();
-  });
-  afterAll(() => {
-    group.remove();
-  });
-  beforeEach(() => {
-    group.showLogsOnFailure();
   });
 
   it('waits in recovery for pgraft_init()', async () => {
@@ -33,53 +28,63 @@ describe('a server without an initial cluster', () => {
     expect(await server().value('SELECT pg_is_in_recovery()')).toBe(true);
   });
 
-  it('forms a group of itself with it, and accepts writes', async () => {
-    expect(await server().value('SELECT pgraft_init()')).toBe(true);
-    const status = await server().shows({ state: 'leader', writable: true, synchronous_in_force: true }, wide);
-    expect(status).toMatchObject({ leader_id: 1, num_nodes: 1, quorum_met: true, promotion_timeline: 2 });
-    expect((await server().query('SELECT node_id, is_leader, state FROM pgraft_get_nodes()')).rows).toEqual([
-      { node_id: 1, is_leader: true, state: 'leader' },
-    ]);
-    await server().query('CREATE TABLE kept (id int PRIMARY KEY)');
-    await group.write();
-  });
+  describe('after pgraft_init()', () => {
+    beforeEach(async () => {
+      expect(await server().value('SELECT pgraft_init()')).toBe(true);
+      await server().shows({ state: 'leader', writable: true, synchronous_in_force: true }, wide);
+      await server().query('CREATE TABLE IF NOT EXISTS kept (id int PRIMARY KEY)');
+      await group.write();
+    });
 
-  it('R11: needs no standby to confirm its commits', async () => {
-    expect(await server().value('SHOW synchronous_standby_names')).toBe('');
-  });
+    it('is a group of itself', async () => {
+      expect(await server().status()).toMatchObject({
+        leader_id: 1,
+        num_nodes: 1,
+        quorum_met: true,
+        promotion_timeline: 2,
+      });
+      expect((await server().query('SELECT node_id, is_leader, state FROM pgraft_get_nodes()')).rows).toEqual([
+        { node_id: 1, is_leader: true, state: 'leader' },
+      ]);
+    });
 
-  it.each([
-    ['pgraft_remove_node(1)', 'node 1 is the only voter', 'Add another one first.'],
-    [
-      'pgraft_transfer_leadership()',
-      'no other voter could take over: none answers, streams and has caught up',
-      'Look at pgraft_get_nodes().',
-    ],
-  ])('%s is refused: there is nobody else', async (call, message, hint) => {
-    await expect(server().query(`SELECT ${call}`)).rejects.toMatchObject({ code: '55000', message, hint });
-    expect(await server().status()).toMatchObject({ state: 'leader', writable: true, num_nodes: 1 });
-  });
+    it('R11: needs no standby to confirm its commits', async () => {
+      expect(await server().value('SHOW synchronous_standby_names')).toBe('');
+    });
 
-  it('says true again, and forms no second group', async () => {
-    expect(await server().value('SELECT pgraft_init()')).toBe(true);
-    expect(server().log().split(formed)).toHaveLength(2);
-  });
+    it.each([
+      ['pgraft_remove_node(1)', 'node 1 is the only voter', 'Add another one first.'],
+      [
+        'pgraft_transfer_leadership()',
+        'no other voter could take over: none answers, streams and has caught up',
+        'Look at pgraft_get_nodes().',
+      ],
+    ])('%s is refused: there is nobody else', async (call, message, hint) => {
+      await expect(server().query(`SELECT ${call}`)).rejects.toMatchObject({ code: '55000', message, hint });
+      expect(await server().status()).toMatchObject({ state: 'leader', writable: true, num_nodes: 1 });
+    });
 
-  it('begins a new term at each start, so that it can promote in it', async () => {
-    docker(['restart', server().hostname]);
-    const wanted = { current_term: 2, promotion_term: 2, promotion_timeline: 3, writable: true };
-    await server().shows(wanted, wide);
-    await group.everyRowThere(wide);
-  });
+    it('says true again, and forms no second group', async () => {
+      expect(await server().value('SELECT pgraft_init()')).toBe(true);
+      expect(server().log().split(formed)).toHaveLength(2);
+    });
 
-  it('R4: never forms again once it has lost its Raft state, waits to be added, and says so', async () => {
-    const pid = server().workerPid('consensus');
-    server().exec(['sh', '-c', `rm -r ${raftState}/raft ${raftState}/formed && kill -TERM ${pid}`]);
-    await server().logs('must not form one by itself: it waits to be added to one');
-    await server().shows({ state: 'unavailable', leader_id: 0, num_nodes: 0, writable: false }, wide);
-    expect(await server().value('SELECT pg_is_in_recovery()')).toBe(true);
-    expect(server().log().split(formed)).toHaveLength(2);
-    expect(server().exec(['find', raftState, '-path', `${raftState}/raft/*`])).toBe('');
+    it('begins a new term at each start, so that it can promote in it', async () => {
+      docker(['restart', server().hostname]);
+      const wanted = { current_term: 2, promotion_term: 2, promotion_timeline: 3, writable: true };
+      await server().shows(wanted, wide);
+      await group.everyRowThere(wide);
+    });
+
+    it('R4: never forms again once it has lost its Raft state, waits to be added, and says so', async () => {
+      const pid = server().workerPid('consensus');
+      server().exec(['sh', '-c', `rm -r ${raftState}/raft ${raftState}/formed && kill -TERM ${pid}`]);
+      await server().logs('must not form one by itself: it waits to be added to one');
+      await server().shows({ state: 'unavailable', leader_id: 0, num_nodes: 0, writable: false }, wide);
+      expect(await server().value('SELECT pg_is_in_recovery()')).toBe(true);
+      expect(server().log().split(formed)).toHaveLength(2);
+      expect(server().exec(['find', raftState, '-path', `${raftState}/raft/*`])).toBe('');
+    });
   });
 });
 
@@ -87,17 +92,11 @@ describe('node 1 of three', () => {
   let group: ServerGroup;
   let standby: Server;
 
-  beforeAll(async () => {
-    group = await ServerGroup.create(['primary', 'replica1', 'replica2']);
+  shareServers(async ({ own }) => {
+    group = own(await ServerGroup.create(['primary', 'replica1', 'replica2']));
     standby = group.servers[1] as Server;
     for (const server of group.servers) group.configure(server);
     await group.initialize();
-  });
-  afterAll(() => {
-    group.remove();
-  });
-  beforeEach(() => {
-    group.showLogsOnFailure();
   });
 
   it('alone, asks for votes in vain and stays in recovery', async () => {
@@ -107,22 +106,18 @@ describe('node 1 of three', () => {
     await expect(group.primary.query('CREATE TABLE t ()')).rejects.toMatchObject({ code: readOnly });
   });
 
-  it('with one other, is the primary, and that one confirms its commits', async () => {
+  it('R1: with one other, is the primary; once it is gone, a promotion of that one by hand can commit nothing', async () => {
     group.clone(standby);
     await group.primary.shows({ state: 'leader', writable: true, promotion_term: 1 }, wide);
     await standby.shows({ role: 'standby' }, wide);
     await group.primary.query('CREATE TABLE kept (id int PRIMARY KEY)');
     await group.write();
     expect(await standby.value('SELECT count(*) FROM kept')).toBe(1);
-  });
 
-  it('gone, leaves the other one without a leader and in recovery', async () => {
     group.primary.removeContainer();
     await standby.shows({ leader_id: 0, quorum_met: false }, wide);
     expect(await standby.value('SELECT pg_is_in_recovery()')).toBe(true);
-  });
 
-  it('R1: a promotion by hand, which nobody recorded, can commit nothing', async () => {
     // which would make it a standby again at once: the gate has to hold by itself
     const roleWorker = standby.workerPid('role');
     standby.exec(['kill', '-STOP', roleWorker]);
