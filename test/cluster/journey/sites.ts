@@ -42,6 +42,8 @@ export const promote: Step = {
     const began = performance.now();
     await move(team);
     expect((await team.type(1, ['start'], { site: 'east' })).output).toContain('demoted');
+    // it would go on with a promotion that is not finished
+    expect((await team.type(1, ['promote'])).stderr).toContain('nothing to promote');
     await expectOneWriter('west', team.clients.load, began);
   },
 };
@@ -57,5 +59,10 @@ export const follow: Step = {
     team.sites.app.checkOutAgain();
     await team.type(0, ['follow'], atEast);
     await expectFollowing(team, 'east');
+    // a copy that the cluster has not recorded as such would be restored again
+    const started = async () => team.askEach('select pg_postmaster_start_time()', 'east');
+    const before = await started();
+    await team.type(0, ['follow'], atEast);
+    expect(await started()).toEqual(before);
   },
 };
