@@ -7,6 +7,9 @@ import { eventually } from './eventually.js';
 /** Runs statements as superuser on the primary, and returns the value that they select. */
 type Sql = (text: string) => Promise<string>;
 
+/** Of 127.0.0.1. A number is a port without TLS. */
+type Pooler = number | Pick<pg.ClientConfig, 'port' | 'ssl'>;
+
 interface Login {
   readonly user: string;
   readonly password: string;
@@ -31,22 +34,22 @@ const locks = {
 };
 
 /**
- * Uses roles through the pooler at this port of 127.0.0.1, locks them, tries to log in, and unlocks them. The password
- * of `postgres` differs meanwhile, so run one call at a time.
+ * Uses roles through the pooler, locks them, tries to log in, and unlocks them. The password of `postgres` differs
+ * meanwhile, so run one call at a time.
  *
  * @returns a line for each login that was wrongly admitted or refused
  */
-export async function wrongLogins(port: number, sql: Sql): Promise<string[]> {
+export async function wrongLogins(pooler: Pooler, sql: Sql): Promise<string[]> {
   const id = randomBytes(4).toString('hex');
   const password = randomBytes(16).toString('hex');
   const wrong: string[] = [];
   const expectAdmitted = async (who: string, login: Login) => {
-    const outcome = await attempt(port, login);
+    const outcome = await attempt(pooler, login);
     if (outcome !== admitted) wrong.push(`${who}: ${outcome}`);
   };
   const expectRefused = async (who: string, login: Omit<Login, 'password'>, others: Record<string, string> = {}) => {
     for (const [which, guess] of Object.entries({ 'password md5': 'md5', 'empty password': empty, ...others })) {
-      const outcome = await attempt(port, { ...login, password: guess });
+      const outcome = await attempt(pooler, { ...login, password: guess });
       if (!refusal.test(outcome)) wrong.push(`${who}, ${which}: ${outcome}`);
     }
   };
@@ -101,7 +104,7 @@ const closures = [
 ];
 
 /** As wrongLogins(), for a database that is closed to a role while the pool has a connection for it. */
-export async function wrongDatabaseLogins(port: number, sql: Sql): Promise<string[]> {
+export async function wrongDatabaseLogins(pooler: Pooler, sql: Sql): Promise<string[]> {
   const id = randomBytes(4).toString('hex');
   const password = randomBytes(16).toString('hex');
   const [user, superuser] = [`user_${id}`, `super_${id}`];
@@ -110,7 +113,7 @@ export async function wrongDatabaseLogins(port: number, sql: Sql): Promise<strin
   const onDatabase = (statement: string) => statement.replace('%', `"${database}"`);
   const wrong: string[] = [];
   const expectLogin = async (when: string, login: Omit<Login, 'password'>, isAdmitted: boolean) => {
-    const outcome = await attempt(port, { database, password, ...login });
+    const outcome = await attempt(pooler, { database, password, ...login });
     if (isAdmitted ? outcome !== admitted : !refusal.test(outcome)) wrong.push(`${login.user} ${when}: ${outcome}`);
   };
   await sql(onDatabase('create database %'));
@@ -143,9 +146,10 @@ async function replicate(sql: Sql, statements: readonly string[]): Promise<void>
 }
 
 /** @returns `admitted`, or the error */
-async function attempt(port: number, { database = 'postgres', ...login }: Login): Promise<string> {
+async function attempt(pooler: Pooler, { database = 'postgres', ...login }: Login): Promise<string> {
   const timeouts = { connectionTimeoutMillis: deadline, query_timeout: deadline };
-  const client = new pg.Client({ host: '127.0.0.1', port, database, ...login, ...timeouts });
+  const address = typeof pooler === 'number' ? { port: pooler } : pooler;
+  const client = new pg.Client({ host: '127.0.0.1', ...address, database, ...login, ...timeouts });
   try {
     await client.on('error', () => undefined).connect();
     await client.query(database === 'pgbouncer' ? 'show version' : 'select 1');

@@ -47,10 +47,9 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   usage: {
     long: inside(
       'cluster',
-      'bad-input examples first-steps foreign-files hardening package page pooler pooler-page pooler-switchover shared-defaults terminals',
+      'bad-input examples first-steps foreign-files hardening package page pooler pooler-logins pooler-page pooler-switchover shared-defaults terminals',
     ),
   },
-  journey: { long: ['cluster/journey'] },
   'ordinary-work': { long: ['cluster/ordinary-work'] },
   identity: { long: inside('cluster', 'identity protection') },
   clients: { long: ['cluster/clients', 'cluster/tls'] },
@@ -93,7 +92,10 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   },
   upgrade: {
     long: [
-      ...inside('cluster', 'former-program upgrade-aged upgrade-construct upgrade-hints upgrade-versioned'),
+      ...inside(
+        'cluster',
+        'former-program upgrade-aged upgrade-construct upgrade-declared upgrade-hints upgrade-versioned',
+      ),
       'extension/node/pg-upgrade',
       'extension/restore/released',
       'faults/mixed-versions',
@@ -131,9 +133,9 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   variants: { long: ['extension/server/three-servers'] },
   'full-depth': { deeper: ['faults/losses', 'extension/schedules', 'hosts/lifecycle', 'cluster/upgrade'] },
   properties: { deeper: inside('unit', 'cluster scripts/verify scripts/operations/backups/recovery-target') },
-  review: { deeper: ['cluster/review'] },
+  review: { long: ['cluster/review'] },
   rights: { deeper: ['extension/server/rights'] },
-  steps: { deeper: ['cluster/steps'] },
+  steps: { long: ['cluster/steps'] },
   'random-faults': campaign('--backups'),
   'three-servers': campaign('--servers 3 --backups'),
   'five-servers': campaign('--servers 5 --backups --slot'),

@@ -2,6 +2,7 @@
 import { restoreCopy, restoreDatabase } from './backups.js';
 import { edit, firstDeploy, minorRelease, refusals, teardown, upgrade } from './deploys.js';
 import { drill, maintain, switchover } from './leadership.js';
+import { logins } from './logins.js';
 import { looking } from './looking.js';
 import { recover, reinit, start } from './repairs.js';
 import { rotateKey, rotatePassword, rotateTls } from './secrets.js';
@@ -9,7 +10,7 @@ import { follow, promote, standby } from './sites.js';
 import type { Step } from './step.js';
 
 export const steps: readonly Step[] = [
-  ...[firstDeploy, upgrade, looking, refusals, edit, minorRelease],
+  ...[firstDeploy, upgrade, looking, logins, refusals, edit, minorRelease],
   // before the repairs, the restores and the second site, which must then get the new secrets
   ...[rotateKey, rotatePassword, rotateTls],
   ...[switchover, drill, maintain, start, reinit],

@@ -55,7 +55,7 @@ const launching = [
 
 /** A part of the program with tests of its own. @param tests separated by spaces */
 function feature(paths: readonly string[], tests: string): Part {
-  return { paths, checks: typescript, tests: [...quick, ...tests.split(' ')], left: launching };
+  return { paths, checks: typescript, tests: [...quick, 'cluster/journey', ...tests.split(' ')], left: launching };
 }
 
 export const table: readonly Row[] = [

@@ -41,7 +41,7 @@ export const suites: readonly Suite[] = [
   {
     name: 'logins',
     tests: [
-      ...inside('cluster', 'access client-certificates role-sessions roles team-secrets tls'),
+      ...inside('cluster', 'access client-certificates pooler-logins role-sessions roles team-secrets tls'),
       ...inside('extension/server', 'catalog-extensions catalog-packages tls'),
       'extension/node/access',
     ],
@@ -50,13 +50,15 @@ export const suites: readonly Suite[] = [
     name: 'pipeline',
     tests: [
       ...inside('cluster', 'adopt changes dead-runner first-steps identity interruption marker protection-own-app'),
+      ...inside('cluster', 'review steps'),
       'hosts/from-ci',
     ],
   },
   {
     name: 'releases',
     tests: [
-      ...inside('cluster', 'disaster/released-archive former-program upgrade-construct upgrade-versioned'),
+      ...inside('cluster', 'disaster/released-archive former-program'),
+      ...inside('cluster', 'upgrade-construct upgrade-declared upgrade-versioned'),
       ...inside('faults', 'mixed-pause mixed-versions'),
       'extension/restore/released',
       'hosts/upgrade',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import manifest from '../../../package.json' with { type: 'json' };
 import { suiteFiles, suites } from '../../tiers/suites/table.js';
-import { acceptanceFiles, filesOf, matching, nightly, quickFiles, testFiles } from '../../tiers/tiers.js';
+import { acceptanceFiles, filesOf, inside, matching, nightly, quickFiles, testFiles } from '../../tiers/tiers.js';
 import { importedBy } from './imported.js';
 
 const tests = join(import.meta.dirname, '..', '..');
@@ -26,14 +26,8 @@ describe('the tiers', () => {
   });
 
   it('keep the tests of lost writes, logins and released versions in .ci/run', () => {
-    const kept = [
-      'faults/linked-wal',
-      'faults/unreplayed-wal',
-      'faults/failover',
-      'cluster/pooler-logins',
-      'hosts/lifecycle',
-    ];
-    const released = ['cluster/upgrade', 'cluster/upgrade-damaged', 'cluster/upgrade-declared'];
+    const kept = [...inside('faults', 'failover linked-wal losses unreplayed-wal'), 'hosts/lifecycle'];
+    const released = inside('cluster', 'journey upgrade upgrade-damaged');
     expect(acceptanceFiles()).toEqual(expect.arrayContaining(matching([...kept, ...released])));
   });
 
