@@ -74,6 +74,16 @@ export class S3Store {
     return (await Promise.all([deploying, eventually(`the network of ${prefix}`, joins, Boolean, 300_000)]))[0];
   }
 
+  /** Runs `destroy`, and leaves the network of cluster `prefix` once its servers are gone: until then they archive. */
+  async until<T>(prefix: string, destroy: () => Promise<T>): Promise<T> {
+    const state = { ended: false };
+    const destroying = destroy().finally(() => (state.ended = true));
+    const servers = ['ps', '--quiet', '--filter', `label=pgraft.cluster=${prefix}`, '--filter', 'label=pgraft.node'];
+    const areGone = async () => state.ended || (await docker(...servers)) === '';
+    const leaving = eventually(`the servers of ${prefix} to go`, areGone, Boolean, 300_000);
+    return (await Promise.all([destroying, leaving.then(async () => this.leave(prefix))]))[0];
+  }
+
   /** Deletes files of the bucket. The store restarts, because it caches their names. */
   async remove(names: readonly string[]): Promise<void> {
     const starts = async () => (await run('docker', ['logs', this.name])).output.split(serving).length;

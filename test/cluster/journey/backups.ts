@@ -50,8 +50,7 @@ export const restoreCopy: Step = {
     const servers = await app.servers(copy);
     expect((await team.type(0, ['adopt'], ofCopy)).stdout).toContain('**No change**');
     expect(await app.servers(copy)).toEqual(servers);
-    await store.leave(copy);
-    await team.type(0, ['destroy', '--yes'], ofCopy);
+    await store.until(copy, async () => team.type(0, ['destroy', '--yes'], ofCopy));
     expect(await objectsWith(`name=${copy}`)).toEqual([]);
   },
 };

@@ -110,8 +110,10 @@ export const teardown: Step = {
   leaves: 'nothing',
   async take({ sites, clients }) {
     await clients.end();
-    for (const site of ['east', 'west'] as const) await sites.store.leave(sites.prefix(site));
-    const { status, output } = await sites.app.cdktf('destroy', '--auto-approve');
+    const destroy = async () => sites.app.cdktf('destroy', '--auto-approve');
+    const { status, output } = await sites.store.until(sites.prefix('east'), async () =>
+      sites.store.until(sites.prefix('west'), destroy),
+    );
     expect(status, output).toBe(0);
     await awaitUnlocked(sites.app.prefix);
     expect(await objectsWith(`name=${sites.app.prefix}`)).toEqual([]);
