@@ -9,6 +9,13 @@ import type { Depth } from '../support/depth.js';
 /** What `npm test` runs. It needs neither Go nor the history of git. */
 const quick = ['unit', 'stack', 'extension/core', 'cluster/lifecycle'];
 
+/** Those among them that take ten seconds or more, and so are acceptance tests. */
+const slow = [
+  ...inside('unit', 'node/sweeps scripts/sweeps pooler/pgraft-pooler setup/build support/changed'),
+  ...inside('unit/node', 'checksums tls'),
+  ...inside('stack', 'hosts-review plan surface'),
+];
+
 type Content =
   /** Too long for `.ci/run` at any depth. */
   | { readonly long: readonly string[] }
@@ -208,9 +215,9 @@ export function matching(patterns: readonly string[]): string[] {
   });
 }
 
-/** A folder named `sweeps` holds what tries every step or variant of a script. That takes minutes, so it is an acceptance test. */
 export function quickFiles(): string[] {
-  return matching(quick).filter((file) => !file.includes('/sweeps/'));
+  const left = matching(slow);
+  return matching(quick).filter((file) => !left.includes(file));
 }
 
 export function acceptanceFiles(): string[] {
