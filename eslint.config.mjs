@@ -72,26 +72,41 @@ const accessLayer = {
 /** The folders of scripts/, from the lowest. Each imports only those before it. */
 const folders = 'lib state access preflight catalog status verify plan operations app hooks commands'.split(' ');
 
-/** @type {import('eslint').Rule.RuleModule} */
-const folderOrder = {
-  create(context) {
-    /** @param {string} path */
-    const folderOf = (path) => relative(join(import.meta.dirname, 'scripts'), path).split(sep)[0] ?? '';
-    const own = folderOf(context.filename);
-    return {
-      Program(node) {
-        if (!folders.includes(own))
-          context.report({ node, message: `Give scripts/${own}/ its place in "folders" of eslint.config.mjs.` });
-      },
-      Literal(node) {
-        if (!/^(Import|Export)/.test(node.parent.type) || !String(node.value).startsWith('.')) return;
-        const other = folderOf(join(dirname(context.filename), String(node.value)));
-        if (folders.indexOf(other) > folders.indexOf(own))
-          context.report({ node, message: `scripts/${own}/ lies below scripts/${other}/: move down what both need.` });
-      },
-    };
-  },
-};
+/** The same within scripts/operations/: what all share, then the features, then what runs several of them. */
+const floors = [
+  'shared machines entry',
+  'protection settings extensions credentials access backups tls clients passwords leader members recovery sites upgrade',
+  'checks adoption reconcile cutover deploy',
+].flatMap((floor) => floor.split(' '));
+
+/**
+ * @param {string} parent @param {readonly string[]} order of its folders, from the lowest
+ * @returns {import('eslint').Rule.RuleModule}
+ */
+function folderOrder(parent, order) {
+  /** @param {string} path */
+  const folderOf = (path) => relative(join(import.meta.dirname, parent), path).split(sep)[0] ?? '';
+  return {
+    create(context) {
+      const own = folderOf(context.filename);
+      return {
+        Program(node) {
+          if (!order.includes(own))
+            context.report({
+              node,
+              message: `Give ${parent}/${own} its place among the folders in eslint.config.mjs.`,
+            });
+        },
+        Literal(node) {
+          if (!/^(Import|Export)/.test(node.parent.type) || !String(node.value).startsWith('.')) return;
+          const other = folderOf(join(dirname(context.filename), String(node.value)));
+          if (order.indexOf(other) > order.indexOf(own))
+            context.report({ node, message: `${parent}/${own}/ lies below ${other}/: move down what both need.` });
+        },
+      };
+    },
+  };
+}
 
 const transports = ['scripts/access/transport.ts', 'scripts/access/ssh-{master,reach,transport,tunnel}.ts'];
 
@@ -143,9 +158,12 @@ export default tseslint.config(
   },
   {
     files: ['scripts/*/**/*.{ts,mjs}'],
-    plugins: { folders: { rules: { order: folderOrder } } },
+    plugins: {
+      folders: { rules: { order: folderOrder('scripts', folders), floors: folderOrder('scripts/operations', floors) } },
+    },
     rules: { 'folders/order': 'error' },
   },
+  { files: ['scripts/operations/**/*.{ts,mjs}'], rules: { 'folders/floors': 'error' } },
   // these speak the protocols, on an engine's connections
   {
     files: ['scripts/access/*.ts'],

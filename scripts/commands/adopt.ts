@@ -6,7 +6,7 @@ import { withOperation } from '../lib/operation.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { withMachines } from '../operations/machines/lock.js';
-import { adopt } from '../operations/recovery/adopt.js';
+import { adopt } from '../operations/adoption/adopt.js';
 import { reviewText } from '../plan/markdown.js';
 import { openDocker } from '../access/docker.js';
 

@@ -7,7 +7,7 @@ import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
-import { changeCluster } from '../operations/change-cluster.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
 import { pullArchives } from '../operations/backups/archive-record.js';
 import { makeBackup, verifyArchive } from '../operations/backups/make-backup.js';
 import { beginNewArchive } from '../operations/backups/new-archive.js';

@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { commandName } from '../../base/commands.mjs';
 import { UserError } from '../lib/errors.js';
-import { changeCluster } from '../operations/change-cluster.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
 import { Source } from '../operations/sites/demotion.js';
 import { answerRequests } from '../operations/sites/reach-source.js';
 

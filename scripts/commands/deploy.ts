@@ -16,7 +16,7 @@ import { planReview } from '../operations/checks/plan-review.js';
 import { startCluster } from '../operations/deploy/start.js';
 import { handOverLogins } from '../operations/deploy/hand-over-logins.js';
 import { finishedIn } from '../operations/deploy/deploy-lines.js';
-import { refuseOwnStack } from '../operations/reconcile/stack-kind.js';
+import { refuseOwnStack } from '../operations/checks/stack-kind.js';
 import { whyStop } from '../plan/gate.js';
 import { besideOthers } from '../plan/limits.js';
 import { reviewText } from '../plan/markdown.js';

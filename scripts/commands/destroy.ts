@@ -8,7 +8,8 @@ import { listed } from '../preflight/guards.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openProgress } from '../lib/progress.js';
 import { ask } from '../lib/question.js';
-import { destroyCluster, type RemovedObject } from '../operations/deploy/destroy.js';
+import { destroyCluster } from '../operations/deploy/destroy.js';
+import type { RemovedObject } from '../operations/shared/labelled-objects.js';
 
 interface Options {
   readonly yes?: boolean;

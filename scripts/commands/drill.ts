@@ -2,7 +2,7 @@
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
 import { openCommand } from '../lib/command-line.js';
-import { changeCluster } from '../operations/change-cluster.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
 import { drill } from '../operations/leader/drill.js';
 import { failoverSentence } from '../status/failover.js';
 import { primaryOf } from '../access/view.js';

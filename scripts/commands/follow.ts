@@ -1,8 +1,8 @@
 /** npm run follow: gives a standby cluster its source's archive. Exit status: 0 it follows, 3 Dangerous, 1 error. */
 import { commandName } from '../../base/commands.mjs';
 import { openCommand } from '../lib/command-line.js';
-import { changeCluster } from '../operations/change-cluster.js';
-import { DangerousError, follow } from '../operations/sites/follow.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
+import { DangerousError, follow } from '../operations/cutover/follow.js';
 import { paintFor } from '../status/format.js';
 import { statusPage } from '../status/status-page.js';
 

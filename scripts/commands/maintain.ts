@@ -6,7 +6,7 @@ import { waitForExit } from '../lib/command.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
-import { changeCluster } from '../operations/change-cluster.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
 import { maintain, maintainedSentence, type RunCommand } from '../operations/leader/maintain.js';
 import { readExistingCluster } from '../access/read.js';
 import type { Live } from '../access/open.js';

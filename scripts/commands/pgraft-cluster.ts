@@ -9,7 +9,8 @@ import { openProgress, type Progress } from '../lib/progress.js';
 import { rememberSettings } from '../state/deploy-record.js';
 import { deployedIds } from '../state/terraform-state.js';
 import { initialize } from '../operations/deploy/init.js';
-import { objectsOf, destroyCluster } from '../operations/deploy/destroy.js';
+import { destroyCluster } from '../operations/deploy/destroy.js';
+import { objectsOf } from '../operations/shared/labelled-objects.js';
 import { printStatus } from '../status/show-status.js';
 
 /** Do what the flags ask for. @returns the exit status */

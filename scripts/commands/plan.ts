@@ -12,7 +12,7 @@ import { projectDirectory } from '../lib/paths.js';
 import { lineReport } from '../lib/report.js';
 import { knownSecrets } from '../state/secrets.js';
 import { planReview, reviewsOf } from '../operations/checks/plan-review.js';
-import { catchUpForPlan } from '../operations/recovery/catch-up.js';
+import { catchUpForPlan } from '../operations/adoption/catch-up.js';
 import { openDocker } from '../access/docker.js';
 import { besideOthers } from '../plan/limits.js';
 import { errorMarkdown, reviewMarkdown, reviewsMarkdown, reviewText } from '../plan/markdown.js';

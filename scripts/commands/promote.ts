@@ -4,8 +4,8 @@ import { placeFromApp } from '../app/find-cluster.js';
 import { openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { parseRecoveryTarget, recoveryTargetText } from '../operations/backups/recovery-target.js';
-import { changeCluster } from '../operations/change-cluster.js';
-import { promote, undoPromotion } from '../operations/sites/promote.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
+import { promote, undoPromotion } from '../operations/cutover/promote.js';
 import { paintFor } from '../status/format.js';
 import { statusPage } from '../status/status-page.js';
 

@@ -9,7 +9,7 @@ import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { prepareBackupsForRecovery } from '../operations/backups/backup-settings.js';
-import { changeCluster } from '../operations/change-cluster.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
 import { restorePreference } from '../operations/leader/prefer.js';
 import { describeSurvey, planRecovery } from '../operations/recovery/recover-plan.js';
 import { recover } from '../operations/recovery/recover.js';

@@ -1,7 +1,7 @@
 /** npm run reinit: replaces a server's data with a copy of the primary's. */
 import { commandName } from '../../base/commands.mjs';
 import { openCommand, serverArgument } from '../lib/command-line.js';
-import { changeCluster } from '../operations/change-cluster.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
 import { reinit } from '../operations/members/reinit.js';
 
 export const command = openCommand('reinit')

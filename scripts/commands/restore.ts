@@ -23,8 +23,8 @@ import {
 import { openReport } from '../lib/report.js';
 import { expectNames, type Names } from '../operations/backups/database/destination.js';
 import { restoreDatabase } from '../operations/backups/database/restore-database.js';
-import { changeCluster } from '../operations/change-cluster.js';
-import { recoverFromDisaster } from '../operations/backups/disaster-recovery.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
+import { recoverFromDisaster } from '../operations/deploy/disaster-recovery.js';
 import { startCluster } from '../operations/deploy/start.js';
 import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
 import { restoredText } from '../operations/backups/restore-data.js';

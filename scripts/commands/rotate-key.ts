@@ -4,7 +4,7 @@ import { commandName } from '../../base/commands.mjs';
 import { openCommand } from '../lib/command-line.js';
 import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../state/secrets.js';
 import { refreshSecrets } from '../access/recover-secrets.js';
-import { changeCluster } from '../operations/change-cluster.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
 import { rotateKey } from '../operations/members/rotate-key.js';
 
 export const command = openCommand('rotate-key')

@@ -5,7 +5,7 @@ import { shownName } from '../../cluster/catalog.js';
 import { openCommand } from '../lib/command-line.js';
 import { secretsPath } from '../state/secrets.js';
 import { rotatePassword, type Rotation } from '../operations/passwords/rotate.js';
-import { changeCluster } from '../operations/change-cluster.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
 import { describeSessions } from '../catalog/open-sessions.js';
 import { UserError } from '../lib/errors.js';
 import { list } from '../plan/format.js';

@@ -18,8 +18,8 @@ import { statusPage } from '../status/status-page.js';
 import { startCluster } from '../operations/deploy/start.js';
 import { confirmChange } from '../operations/deploy/confirm-change.js';
 import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
-import { repairOwnStack } from '../operations/reconcile/repair-own-stack.js';
-import { isInOwnStack } from '../operations/reconcile/stack-kind.js';
+import { repairOwnStack } from '../operations/deploy/repair-own-stack.js';
+import { isInOwnStack } from '../operations/checks/stack-kind.js';
 
 export const command = openCommand('start')
   .description('Bring the cluster up: create what is missing, start what was stopped, and show the status.')

@@ -2,7 +2,7 @@
 import { commandName } from '../../base/commands.mjs';
 import { preferenceOf } from '../access/preference.js';
 import { openCommand, serverArgument } from '../lib/command-line.js';
-import { changeCluster } from '../operations/change-cluster.js';
+import { changeCluster } from '../operations/entry/change-cluster.js';
 import { switchedSentence, switchover } from '../operations/leader/switchover.js';
 
 export const command = openCommand('switchover')

@@ -8,7 +8,7 @@ import { withOperation } from '../lib/operation.js';
 import { stackDeploy } from '../lib/own-stack.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
-import { expectSameVersion } from '../operations/checks/version-change.js';
+import { expectSameVersion } from '../operations/shared/version-change.js';
 import { findReleases, requestRelease } from '../operations/deploy/update-postgres.js';
 import { openDocker } from '../access/docker.js';
 import { answeringEngines, openEngines } from '../access/engines.js';

@@ -4,7 +4,7 @@ import { openDocker } from '../access/docker.js';
 import { writeServerRecord } from '../access/server-records.js';
 import { main } from '../lib/command.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
-import { droppedRecord } from '../operations/reconcile/declaration.js';
+import { droppedRecord } from '../operations/shared/declaration.js';
 import { reconcileHook } from '../operations/reconcile/reconcile.js';
 
 await main(async () => {

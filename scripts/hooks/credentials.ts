@@ -6,7 +6,7 @@ import { changedPassword, isPlaceholder, unknownPassword } from '../state/secret
 import { fitsVerifier } from '../lib/verifier.js';
 import { withDeployedLive } from '../access/open.js';
 import { awaitReader } from '../catalog/session.js';
-import { writeCredentials } from '../operations/clients/write-credentials.js';
+import { writeCredentials } from '../operations/credentials/write-credentials.js';
 
 await main(async () => {
   const { cluster } = readHookCall('credentials', process.env);

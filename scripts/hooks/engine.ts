@@ -6,7 +6,7 @@ import { openEngines } from '../access/engines.js';
 import { main } from '../lib/command.js';
 import { describeProcess } from '../lib/processes.mjs';
 import { engineText, expectSameEngine } from '../operations/checks/same-engine.js';
-import { pullObjects } from '../operations/deploy/stack-state.js';
+import { pullObjects } from '../operations/checks/stack-state.js';
 
 await main(async () => {
   const { prefix } = readHookCluster(process.env);

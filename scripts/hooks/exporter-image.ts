@@ -3,7 +3,7 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
-import { buildCompanionImage } from '../operations/deploy/build-image.js';
+import { buildCompanionImage } from '../operations/machines/build-image.js';
 import { openEngines } from '../access/engines.js';
 
 await main(async () => {

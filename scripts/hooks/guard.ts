@@ -13,12 +13,12 @@ import { findObstacles, listObjects } from '../preflight/guards.js';
 import { removeSecrets, secretsPath } from '../state/secrets.js';
 import { backUpState } from '../state/terraform-state.js';
 import { awaitPorts, findDeletedClusters } from '../operations/deploy/deleted-clusters.js';
-import { expectFitMachines } from '../operations/deploy/expect-machines.js';
+import { expectFitMachines } from '../operations/checks/expect-machines.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
 import { requestedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
 import { openDocker } from '../access/docker.js';
-import { refuseNewerCluster } from '../operations/version.js';
+import { refuseNewerCluster } from '../operations/shared/version.js';
 
 await main(async () => {
   const { cluster } = readHookCall('guard', process.env);

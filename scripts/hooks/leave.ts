@@ -5,7 +5,7 @@ import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withDepartureTools } from '../operations/members/departure-tools.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
-import { releaseVolume } from '../operations/deploy/protect.js';
+import { releaseVolume } from '../operations/protection/protect.js';
 import { removeMember } from '../operations/members/remove-member.js';
 import { passiveSite } from '../operations/sites/rules.js';
 import { openEngines } from '../access/engines.js';

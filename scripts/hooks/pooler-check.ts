@@ -9,7 +9,7 @@ import { UserError } from '../lib/errors.js';
 import { openReport } from '../lib/report.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
 import { findPoolerRefusals } from '../operations/checks/pooler-refusals.js';
-import { buildCompanionImage } from '../operations/deploy/build-image.js';
+import { buildCompanionImage } from '../operations/machines/build-image.js';
 
 await main(async () => {
   const { cluster } = readHookCall('pooler-resume', process.env);

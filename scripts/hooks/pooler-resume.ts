@@ -6,7 +6,7 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { messageOf } from '../lib/errors.js';
 import { openReport } from '../lib/report.js';
-import { resumePoolers, withPoolersLocked } from '../operations/clients/resume-poolers.js';
+import { resumePoolers, withPoolersLocked } from '../operations/deploy/resume-poolers.js';
 import { withDeployedLive } from '../access/open.js';
 
 await main(async () => {

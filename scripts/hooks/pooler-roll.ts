@@ -3,8 +3,8 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
-import { preparePoolerReplacement } from '../operations/clients/roll-poolers.js';
-import { buildCompanionImage } from '../operations/deploy/build-image.js';
+import { preparePoolerReplacement } from '../operations/deploy/roll-poolers.js';
+import { buildCompanionImage } from '../operations/machines/build-image.js';
 import { withDepartureTools } from '../operations/members/departure-tools.js';
 
 await main(async () => {

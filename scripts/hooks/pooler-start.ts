@@ -4,8 +4,8 @@ import { withDeployedLive } from '../access/open.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
-import { resumePoolersOn, withPoolersLocked } from '../operations/clients/resume-poolers.js';
-import { finishPoolerReplacement } from '../operations/clients/roll-poolers.js';
+import { resumePoolersOn, withPoolersLocked } from '../operations/deploy/resume-poolers.js';
+import { finishPoolerReplacement } from '../operations/deploy/roll-poolers.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('pooler-start', process.env);

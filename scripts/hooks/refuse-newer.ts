@@ -6,7 +6,7 @@ import { readHookCluster } from '../../cluster/hook-input.js';
 import { openDocker } from '../access/docker.js';
 import { main } from '../lib/command.js';
 import { hasPassedInThisRun } from '../state/deploy-record.js';
-import { refuseNewerCluster } from '../operations/version.js';
+import { refuseNewerCluster } from '../operations/shared/version.js';
 
 await main(async () => {
   const { prefix } = readHookCluster(process.env);

@@ -6,7 +6,7 @@ import { UserError } from '../lib/errors.js';
 import { withDeployedLive } from '../access/open.js';
 import { readLogins, unknownRolePassword } from '../catalog/passwords.js';
 import { awaitReader } from '../catalog/session.js';
-import { writeLogins } from '../operations/clients/write-credentials.js';
+import { writeLogins } from '../operations/credentials/write-credentials.js';
 
 await main(async () => {
   const { cluster } = readHookCall('role-credentials', process.env);

@@ -6,7 +6,7 @@ import { declarationHash } from '../../cluster/declaration.js';
 import { readHookCall, readHookCatalog } from '../../cluster/hook-input.js';
 import { openDocker } from '../access/docker.js';
 import { main } from '../lib/command.js';
-import { markFinished } from '../operations/deploy/last-deploy.js';
+import { markFinished } from '../operations/adoption/last-deploy.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { reconcileHook } from '../operations/reconcile/reconcile.js';
 

@@ -10,7 +10,7 @@ import { saveArchives } from '../operations/backups/archive-record.js';
 import { refuseOtherCluster } from '../operations/checks/marker-check.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { openDocker } from '../access/docker.js';
-import { refuseNewerCluster } from '../operations/version.js';
+import { refuseNewerCluster } from '../operations/shared/version.js';
 
 await main(async () => {
   const { cluster } = readHookCall('veto', process.env);

@@ -50,6 +50,18 @@ export type TlsState = Readonly<z.infer<typeof schema>>;
 /** A certificate with its key and its CA. */
 export type Identity = Pick<TlsState, 'authority' | 'authorityKey' | 'certificate' | 'key'>;
 
+/** A CA of the cluster's own. */
+export interface Authority {
+  readonly authority: string;
+  readonly authorityKey: string;
+}
+
+/** Undefined for a certificate of the user's. */
+export function signerOf(identity: Identity | undefined): Authority | undefined {
+  if (identity?.authorityKey === undefined) return undefined;
+  return { authority: identity.authority, authorityKey: identity.authorityKey };
+}
+
 /** The index in `stages`. */
 export function stageOf({ links, clients }: Pick<TlsState, 'links' | 'clients'>): number {
   if (links === 'require' && clients === 'require') return stages.length - 1;

@@ -10,9 +10,10 @@ import {
   poolerLines,
   readServerLines,
   serverLines,
+  signerOf,
   type TlsState,
 } from '../../scripts/state/tls-state.js';
-import { issueCertificate, signerOf } from '../../scripts/operations/tls/issue.js';
+import { issueCertificate } from '../../scripts/operations/tls/issue.js';
 import { fill } from '../faults/verification/tamper.js';
 import { holdersOf } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';

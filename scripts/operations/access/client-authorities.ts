@@ -9,8 +9,8 @@ import { clientAuthority, findAuthority } from '../../catalog/client-certificate
 import { hasCertificateSql, isCertificateSecret, readLogins } from '../../catalog/passwords.js';
 import { awaitPrimary, type Query } from '../../catalog/session.js';
 import type { Report } from '../../lib/report.js';
-import { updateRolePassword } from '../clients/write-credentials.js';
-import type { Run } from '../reconcile/step.js';
+import { updateRolePassword } from '../credentials/write-credentials.js';
+import type { Run } from '../shared/step.js';
 import { changeAccess, type AccessOptions } from './apply.js';
 
 /** A role, and the secret of its certificate. */

@@ -9,7 +9,7 @@ import { describeSessions, type Client } from '../../catalog/open-sessions.js';
 import { awaitPrimary } from '../../catalog/session.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import type { Run } from '../reconcile/step.js';
+import type { Run } from '../shared/step.js';
 import { changeAccess, type AppliedAccess } from './apply.js';
 import { withoutWithdrawn } from './client-authorities.js';
 import { isRefused, poolerAddresses } from './server-rules.js';

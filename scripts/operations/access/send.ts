@@ -7,7 +7,7 @@ import type { Docker } from '../../access/docker.js';
 import type { DockerOutcome } from '../../access/docker-errors.js';
 import type { StoredAccess } from '../../access/server-access.js';
 import { UserError } from '../../lib/errors.js';
-import { runNodeCommand } from '../node-commands.js';
+import { runNodeCommand } from '../shared/node-commands.js';
 import { serverRules, type PoolerOrigin } from './server-rules.js';
 
 /** Milliseconds. */

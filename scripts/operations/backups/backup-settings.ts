@@ -21,7 +21,6 @@ import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { answeringObjects, type Docker } from '../../access/docker.js';
-import type { RecoverPlan } from '../recovery/recover-plan.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { changeArchives, pullArchives } from './archive-record.js';
@@ -30,6 +29,13 @@ import { sealArchives } from './seal-archives.js';
 export interface BackupSettingsTools {
   readonly docker: Docker;
   readonly report: Report;
+}
+
+/** What backups need of a recovery's plan. With `add`, an earlier run has begun the new archive. */
+interface Recovery {
+  readonly kind: 'add' | 'recover';
+  readonly chosen: { readonly container: string };
+  readonly others: readonly { readonly container: string }[];
 }
 
 type BackedUpCluster = Pick<HookCluster, 'prefix' | 'nodes' | 'backup'>;
@@ -82,7 +88,7 @@ export async function sendBackupSettings(
  * old one may be the only copy of those commits.
  */
 export async function prepareBackupsForRecovery(
-  { kind, chosen, others }: Exclude<RecoverPlan, { kind: 'stop' }>,
+  { kind, chosen, others }: Recovery,
   cluster: BackedUpCluster,
   { docker, report }: BackupSettingsTools,
 ): Promise<void> {

@@ -7,7 +7,7 @@ import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { rehearsalNote } from '../../status/backups.js';
 import type { Live } from '../../access/open.js';
-import { expectSameVersion } from '../checks/version-change.js';
+import { expectSameVersion } from '../shared/version-change.js';
 import { archiveNow, backupServer, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { buildServer, chooseArchive } from './restore.js';

@@ -8,8 +8,8 @@ import { fitsVerifier } from '../../lib/verifier.js';
 import type { Docker } from '../../access/docker.js';
 import { recoverFromServers } from '../../access/recover-secrets.js';
 import { findTls } from '../../access/server-tls.js';
-import { recordPasswords } from '../passwords/spread-passwords.js';
-import { authorityLines, isAuthorityLine } from '../tls/stored-authority.js';
+import { recordPasswords } from '../shared/spread-passwords.js';
+import { authorityLines, isAuthorityLine } from './stored-authority.js';
 
 const deadlines = { store: 30_000, verifiers: 120_000 };
 

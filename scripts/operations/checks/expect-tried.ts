@@ -22,12 +22,12 @@ import { serverVolumes } from '../../access/server-volumes.js';
 import { isPassive, readSiteIfKnown } from '../../access/site.js';
 import { pendingSource, siteRefusal } from '../sites/rules.js';
 import { tryTls } from '../tls/users-certificate.js';
-import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
-import { trialTitle } from '../deploy/deploy-lines.js';
-import { expectMarkedMayGo } from '../deploy/expect-machines.js';
+import { buildCompanionImage, buildImage } from '../machines/build-image.js';
+import { trialTitle } from '../shared/step-titles.js';
+import { expectMarkedMayGo } from './expect-machines.js';
 import { merged, type Findings } from '../../preflight/findings.js';
 import { expectMarkedCluster } from './marker-check.js';
-import { holdUnprotected } from '../deploy/protect.js';
+import { holdUnprotected } from '../protection/protect.js';
 import { closeArchivesToRestore, forgetLostCluster, pendingRestore } from '../backups/pending-restore.js';
 import { checkData, checkHost, hasPassedTrial } from './refusals.js';
 import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
@@ -40,7 +40,7 @@ import { recordGivenUp } from '../machines/leftovers.js';
 import { holdMachinesForRun } from '../machines/lock.js';
 import { checkMachines } from '../machines/preflight.js';
 import { endsOf, tryPorts } from '../machines/try-ports.js';
-import { recordVersion, refuseNewerCluster } from '../version.js';
+import { recordVersion, refuseNewerCluster } from '../shared/version.js';
 
 /** Seconds to wait for the first caller to build and try the image. */
 const patience = 3_600;

@@ -23,7 +23,7 @@ import type { Report } from '../../lib/report.js';
 import type { MarkerVerdict } from '../../plan/marker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
 import { forgetLostCluster, requestedRestore } from '../backups/pending-restore.js';
-import { objectsAmong, pullResources } from '../deploy/stack-state.js';
+import { objectsAmong, pullResources } from './stack-state.js';
 
 /** Read-only. @throws UnreachableError */
 export async function compareMarker(cluster: HookCluster, marker: Marker, docker: Docker): Promise<MarkerVerdict> {

@@ -56,7 +56,7 @@ import { withVerification } from '../../access/verification-record.js';
 import { checkCatalog } from './catalog-checks.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
 import { expectSameEngine } from './same-engine.js';
-import { objectsAmong } from '../deploy/stack-state.js';
+import { objectsAmong } from './stack-state.js';
 import { readSentSettings } from '../settings/sent-settings.js';
 import { whyUnreachable } from '../../access/engines.js';
 import { checkVersion } from './version-check.js';

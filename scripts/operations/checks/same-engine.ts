@@ -6,7 +6,7 @@ import { chosenEngine } from '../../../cluster/docker-engine.js';
 import type { Engines } from '../../access/engines.js';
 import { UserError } from '../../lib/errors.js';
 import { listObjects } from '../../preflight/guards.js';
-import type { StateObject } from '../deploy/stack-state.js';
+import type { StateObject } from './stack-state.js';
 
 /** The engine of the docker command, for messages. */
 export function engineText(): string {

@@ -12,17 +12,16 @@ import { asSuperuser } from '../../access/sql.js';
 import { askArchives } from '../backups/archive-record.js';
 import { backupLines, findArchive, wayToStore } from '../backups/backup-settings.js';
 import { merged, type Findings } from '../../preflight/findings.js';
-import { offerSettings } from '../node-commands.js';
-import { dockerOn, type Engine } from '../../access/engine.js';
+import { offerSettings } from '../shared/node-commands.js';
 import { activeEngines } from '../../access/engines.js';
-import type { TemporaryContainer } from '../../access/temporary-container.js';
+import { tryOnce } from '../shared/try-once.js';
 
 export interface TrialTools {
   readonly docker: Docker;
   readonly report: Report;
 }
 
-const deadlines = { try: 300_000, login: 10_000 };
+const loginDeadline = 10_000;
 
 /** Starts PostgreSQL in a container of its own, and changes nothing. @throws UserError when Docker does not answer */
 export async function trySettings(cluster: HookCluster, { docker }: Omit<TrialTools, 'report'>): Promise<Findings> {
@@ -78,22 +77,6 @@ export async function hasNewBucket({ prefix, nodes, machines, backup }: HookClus
   );
 }
 
-/** @returns undefined if it passes */
-export async function tryOnce(
-  container: TemporaryContainer,
-  input: string,
-  engine: Engine,
-): Promise<Findings | undefined> {
-  const { ok, problem } = await engine.runContainer(container, { input, deadline: deadlines.try });
-  if (ok) return undefined;
-  const [, complaint] = /(?:^|; )pgraft-node: (.*)$/.exec(problem) ?? [];
-  const where = engine.machine === undefined ? '' : `on ${engine.name}, `;
-  if (complaint !== undefined) return merged({ refusals: [`${where}${complaint}`] });
-  return merged({
-    unanswered: [`${where}the settings could not be tried: ${problem}; see "${dockerOn(engine)} info"`],
-  });
-}
-
 /**
  * Sends the reloadable settings early to servers that refuse logins, because their current settings may be the cause.
  * The other servers get them after the rolling update, since the settings may need the new image.
@@ -107,7 +90,7 @@ export async function repairLogins(
   await Promise.all(
     running.map(async ({ container }) => {
       const { ok } = await docker.exec(container, [...asSuperuser, '--command', 'select 1'], {
-        deadline: deadlines.login,
+        deadline: loginDeadline,
       });
       if (!ok) await offerSettings(container, { docker, reloadable, report });
     }),

@@ -3,7 +3,7 @@ import { compareVersions, programVersion } from '../../../base/version.mjs';
 import { openDocker } from '../../access/docker.js';
 import { UserError } from '../../lib/errors.js';
 import type { ClusterChanges } from '../../plan/changes.js';
-import { readClusterVersion } from '../version.js';
+import { readClusterVersion } from '../shared/version.js';
 
 export async function checkVersion(
   prefix: string,

@@ -16,8 +16,8 @@ import { readExistingCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
 import { companionRoleSql } from '../../catalog/statements.js';
 import { refreshAccess } from '../access/apply.js';
-import { seeLogs } from '../node-commands.js';
-import { sendCompanionTls } from '../tls/send.js';
+import { seeLogs } from '../shared/node-commands.js';
+import { sendCompanionTls } from '../shared/send-tls.js';
 
 const deadlines = { primary: 15_000, query: 10_000, exec: 10_000, ready: 60_000 };
 

@@ -20,9 +20,9 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
   // imported lazily: most synth runs are read-only and do not need these modules
   const { openDocker } = await import('../../access/docker.js');
   const docker = openDocker();
-  const { expectAnswering, expectMarkedMayGo } = await import('./expect-machines.js');
+  const { expectAnswering, expectMarkedMayGo } = await import('../checks/expect-machines.js');
   await expectAnswering(prefix, docker);
-  const { refuseNewerCluster } = await import('../version.js');
+  const { refuseNewerCluster } = await import('../shared/version.js');
   await refuseNewerCluster(prefix, docker);
   if (begun === 'deploy') await expectMarkedMayGo(settings, docker);
   // What another operator's deploy is creating looks like a leftover. The first hook takes the lock again, for as long
@@ -33,11 +33,11 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
 }
 
 async function prepareDeploy(given: ClusterSettings, docker: Docker): Promise<ClusterSettings> {
-  const { catchUpForDeploy } = await import('../recovery/catch-up.js');
+  const { catchUpForDeploy } = await import('../adoption/catch-up.js');
   const { settings, isLast } = await catchUpForDeploy(given, { docker, report: await openPlainReport() });
   const { sweepKilledDeploy } = await import('./sweep-killed.js');
   await sweepKilledDeploy(settings, docker, { isLast });
-  const { markDeploy } = await import('./last-deploy.js');
+  const { markDeploy } = await import('../adoption/last-deploy.js');
   await markDeploy(settings.prefix, docker);
   return settings;
 }
@@ -50,7 +50,7 @@ async function prepareDestroy(given: ClusterSettings, docker: Docker): Promise<C
   await refuseWhileProtected(given, docker);
   const { refuseWhileAttached } = await import('../../preflight/attached.js');
   await refuseWhileAttached(prefix, docker);
-  const { catchUpForDestroy } = await import('../recovery/catch-up.js');
+  const { catchUpForDestroy } = await import('../adoption/catch-up.js');
   const settings = await catchUpForDestroy(given, { docker, report: await openPlainReport() });
   if (await hasTeardown(prefix)) return settings;
   // Teardown enters the state after Guard, so a killed first deploy can leave objects without it

@@ -9,7 +9,7 @@ import { findPortObstacles, listPublishers } from '../../preflight/guards.js';
 import { terraformOfRun } from '../../lib/processes.mjs';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { Engines } from '../../access/engines.js';
-import { pullObjects } from './stack-state.js';
+import { pullObjects } from '../checks/stack-state.js';
 
 /** Milliseconds. A server has a minute to stop, and the resources that depend on it go first. */
 const removalDeadline = 5 * 60_000;

@@ -6,7 +6,7 @@ import { stalePath, statePath } from '../../../cluster/state-path.js';
 import { refuseWhileAttached } from '../../preflight/attached.js';
 import { forgetRecord, forgetSettings, isDeployUnfinished } from '../../state/deploy-record.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
-import { findUnmanaged, listed, listObjects, removalCommands, type NamedObject } from '../../preflight/guards.js';
+import { findUnmanaged, listed, removalCommands } from '../../preflight/guards.js';
 import { withOperation } from '../../lib/operation.js';
 import { projectDirectory, removePrivateFile } from '../../lib/paths.js';
 import type { Progress } from '../../lib/progress.js';
@@ -16,17 +16,16 @@ import { removeSecrets, secretsPath } from '../../state/secrets.js';
 import { $ } from '../../lib/shell.js';
 import { expectOwnStates } from '../../state/terraform-state.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
-import { containersOf, openDocker, type Docker } from '../../access/docker.js';
+import { openDocker, type Docker } from '../../access/docker.js';
 import { withMachines } from '../machines/lock.js';
-import { refuseOwnStack } from '../reconcile/stack-kind.js';
-import { catchUpForDestroy } from '../recovery/catch-up.js';
+import { refuseOwnStack } from '../checks/stack-kind.js';
+import { catchUpForDestroy } from '../adoption/catch-up.js';
 import { noteIn, progressIn } from './deploy-lines.js';
-import { expectAnswering } from './expect-machines.js';
+import { expectAnswering } from '../checks/expect-machines.js';
 import { removeLeftovers } from './sweep.js';
 import { whyUnreachable } from '../../access/engines.js';
-import { refuseNewerCluster } from '../version.js';
-
-export type RemovedObject = Omit<NamedObject, 'id' | 'cluster'>;
+import { objectsOf, type RemovedObject } from '../shared/labelled-objects.js';
+import { refuseNewerCluster } from '../shared/version.js';
 
 export interface DestroyOptions {
   /** Confirms the removal of the objects found. @default - no confirmation is needed */
@@ -113,16 +112,4 @@ async function remove(
   forgetRecord(settings.prefix);
   removePrivateFile(stalePath(statePath(projectDirectory, settings.prefix)));
   return before;
-}
-
-/** Everything that carries the cluster's label. */
-export async function objectsOf(prefix: string, docker: Docker = openDocker()): Promise<RemovedObject[]> {
-  // these tell their machines
-  if (docker.machines !== undefined) return (await listObjects(docker)).filter(({ cluster }) => cluster === prefix);
-  const objects = await docker.objects(prefix);
-  return [
-    ...containersOf(objects).map(({ container }) => ({ kind: 'container', name: container }) as const),
-    ...objects.volumes.map((name) => ({ kind: 'volume', name }) as const),
-    ...objects.networks.map((name) => ({ kind: 'network', name }) as const),
-  ];
 }

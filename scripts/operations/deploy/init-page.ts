@@ -1,6 +1,7 @@
 /** The documented output lines of `pgraft_cluster --init`, and when each may be printed. Pure. */
 import type { ClusterTopology } from '../../../cluster/topology.js';
-import { bootstrapTitles, terraformLine, trialTitle } from './deploy-lines.js';
+import { bootstrapTitles, trialTitle } from '../shared/step-titles.js';
+import { terraformLine } from './deploy-lines.js';
 
 export interface InitLine {
   readonly id: 'begin' | 'network' | 'image' | 'primary' | `replica${number}` | 'election' | 'end';

@@ -9,7 +9,7 @@ import { withLive } from '../../access/open.js';
 import { readStatus } from '../../status/read-status.js';
 import { brokenCompanions } from '../../status/sidecars.js';
 import type { ClusterView } from '../../access/view.js';
-import { readStanding } from '../recovery/standing.js';
+import { readStanding } from '../adoption/standing.js';
 import { confirmChange } from './confirm-change.js';
 import { startCluster } from './start.js';
 import { progressIn } from './deploy-lines.js';

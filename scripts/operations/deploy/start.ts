@@ -28,18 +28,18 @@ import { withShortWays } from '../../access/local-way.js';
 import { withDeployedLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
-import { rebuildDeployedImage } from './build-image.js';
+import { rebuildDeployedImage } from '../machines/build-image.js';
 import { withMachines } from '../machines/lock.js';
-import { expectAnswering, expectFitMachines, expectMarkedMayGo } from './expect-machines.js';
+import { expectAnswering, expectFitMachines, expectMarkedMayGo } from '../checks/expect-machines.js';
 import { reconcileAll } from '../reconcile/reconcile.js';
 import { repairRole } from '../reconcile/repairs.js';
-import { catchUpForDeploy } from '../recovery/catch-up.js';
-import { markDeploy } from './last-deploy.js';
+import { catchUpForDeploy } from '../adoption/catch-up.js';
+import { markDeploy } from '../adoption/last-deploy.js';
 import { sweepKilledDeploy } from './sweep-killed.js';
 import { removeLeftovers } from './sweep.js';
 import { onTheirEngines, whyUnreachable } from '../../access/engines.js';
 import { engineFix } from '../../access/docker-errors.js';
-import { refuseNewerCluster } from '../version.js';
+import { refuseNewerCluster } from '../shared/version.js';
 
 export interface StartOptions {
   readonly report: Report;

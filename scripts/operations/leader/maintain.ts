@@ -23,7 +23,7 @@ import { openWatch, readExistingCluster } from '../../access/read.js';
 import { pickNode, primaryOf, type NodeView } from '../../access/view.js';
 import { spareStandby } from '../clients/hold-clients.js';
 import { expectCanStop } from './maintain-plan.js';
-import { settle } from '../deploy/settle.js';
+import { settle } from '../shared/settle.js';
 import { switchover } from './switchover.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { answeringObjects } from '../../access/docker.js';

@@ -4,7 +4,7 @@ import { openDocker } from '../../access/docker.js';
 import { onlyEngines, type Engines } from '../../access/engines.js';
 import { systemClock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
-import { restReturn } from '../leader/rest-return.js';
+import { restReturn } from './rest-return.js';
 import type { Holder } from './lock-container.js';
 import { LockHeldError, takeLock, type Lock } from './take-lock.js';
 

@@ -3,7 +3,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { Docker } from '../../access/docker.js';
 import { activeEngines } from '../../access/engines.js';
 import type { Report } from '../../lib/report.js';
-import { runNodeCommand } from '../node-commands.js';
+import { runNodeCommand } from '../shared/node-commands.js';
 import { clustersBeside } from './other-clusters.js';
 
 /** Call before the first data. They share the machines if one has another cluster's server, as beside a restored copy. */

@@ -9,7 +9,7 @@ import { notYetIn } from '../../status/outlook.js';
 import type { Engines } from '../../access/engines.js';
 import type { Sql } from '../../access/sql.js';
 import { findNode, leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
-import { seeLogs } from '../node-commands.js';
+import { seeLogs } from '../shared/node-commands.js';
 
 export interface AddMemberTools {
   readonly docker: Engines;

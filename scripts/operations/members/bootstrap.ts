@@ -20,7 +20,7 @@ import type { Sql } from '../../access/sql.js';
 import { findNode, leaderOf, type ClusterView } from '../../access/view.js';
 import { addMember, membersFromLeader } from './add-member.js';
 import { planBootstrap, type AnsweredNode, type BootstrapPlan } from './bootstrap-plan.js';
-import { bootstrapTitles } from '../deploy/deploy-lines.js';
+import { bootstrapTitles } from '../shared/step-titles.js';
 import {
   openRefusalDetector,
   runNodeCommand,
@@ -28,7 +28,7 @@ import {
   sendSecrets,
   sendSettings,
   waitForState,
-} from '../node-commands.js';
+} from '../shared/node-commands.js';
 
 export interface DeclaredCluster extends ClusterTopology {
   /** Settings that need no restart, as lines of postgresql.conf. */

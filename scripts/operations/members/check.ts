@@ -20,7 +20,7 @@ import {
   sendSettings,
   waitForState,
   type SecretsToSend,
-} from '../node-commands.js';
+} from '../shared/node-commands.js';
 import { endPause } from '../leader/pause.js';
 import { repairReplicationRole } from './replication-role.js';
 

@@ -8,7 +8,7 @@ import { openReport, type Report } from '../../lib/report.js';
 import { ownerOfRun, whyStuck, type LockHolder, type RollingUpdateLock } from '../../lib/rolling-update-lock.js';
 import { withLive, type Live } from '../../access/open.js';
 import type { ClusterView } from '../../access/view.js';
-import { expectAgreement } from '../checks/expect-agreement.js';
+import { expectAgreement } from './expect-agreement.js';
 
 export interface DepartureTools {
   readonly live: Live;

@@ -12,7 +12,7 @@ import { findNode, primaryOf, type ClusterView, type NodeView } from '../../acce
 import { existing } from './departure-tools.js';
 import { whyNotRestartable } from './roll-plan.js';
 import { spareStandby } from '../clients/hold-clients.js';
-import { runNodeCommand } from '../node-commands.js';
+import { runNodeCommand } from '../shared/node-commands.js';
 import { endPause, pauseFailover } from '../leader/pause.js';
 import { switchover } from '../leader/switchover.js';
 

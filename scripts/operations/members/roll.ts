@@ -16,9 +16,9 @@ import { openWatch, readCluster } from '../../access/read.js';
 import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
 import { describeHolder, existing, type DepartureTools } from './departure-tools.js';
 import { isMember, whyRollingIsDone, whyUnreachable } from './departure.js';
-import { comparisonLimit } from '../checks/expect-agreement.js';
+import { comparisonLimit } from './expect-agreement.js';
 import { spareStandby } from '../clients/hold-clients.js';
-import { runNodeCommand } from '../node-commands.js';
+import { runNodeCommand } from '../shared/node-commands.js';
 import { endPause, pauseFailover } from '../leader/pause.js';
 import {
   isPrimaryFirst,

@@ -17,7 +17,7 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView, NodeView } from '../../access/view.js';
-import { runNodeCommand } from '../node-commands.js';
+import { runNodeCommand } from '../shared/node-commands.js';
 
 const deadlines = { ask: 5_000, inUse: 30_000 };
 const again = `the cluster keeps running with both keys; fix that, then run ${commandName('rotate-key')} again: it resumes from here`;

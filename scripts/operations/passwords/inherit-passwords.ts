@@ -8,7 +8,7 @@ import type { Report } from '../../lib/report.js';
 import type { Live } from '../../access/open.js';
 import { acceptCertificates } from '../access/client-authorities.js';
 import { storePasswords } from '../backups/stored-passwords.js';
-import { recordPasswords } from './spread-passwords.js';
+import { recordPasswords } from '../shared/spread-passwords.js';
 import { findPassword } from '../../catalog/passwords.js';
 import { awaitPrimary } from '../../catalog/session.js';
 

@@ -11,9 +11,9 @@ import { problemsOf } from '../../status/health.js';
 import { readStatus } from '../../status/read-status.js';
 import { followFactsOf } from '../../status/standby.js';
 import { configureExporter, configurePoolers } from '../clients/companions.js';
-import { reachVerdict } from '../deploy/reach-verdict.js';
-import { settle } from '../deploy/settle.js';
-import type { Run } from './step.js';
+import { reachVerdict } from './reach-verdict.js';
+import { settle } from '../shared/settle.js';
+import type { Run } from '../shared/step.js';
 
 export async function awaitServers({ report, withLive }: Pick<Run, 'report' | 'withLive'>): Promise<void> {
   await report.step('the servers work together', async (progress) =>

@@ -10,7 +10,7 @@ import { UserError } from '../../lib/errors.js';
 import { openReport, type Report } from '../../lib/report.js';
 import { siteRefusal } from '../sites/rules.js';
 import { awaitServers, awaitVerdict, expectFollowing } from './health.js';
-import type { Run, Step } from './step.js';
+import type { Run, Step } from '../shared/step.js';
 import { steps } from './steps.js';
 
 /** Runs the steps of `hook` with what Terraform has handed to this process. */

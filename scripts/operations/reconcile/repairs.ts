@@ -8,9 +8,9 @@ import { openPauseNote } from '../../access/pause-record.js';
 import type { Report } from '../../lib/report.js';
 import { endPause } from '../leader/pause.js';
 import { repairReplicationRole } from '../members/replication-role.js';
-import { spreadPasswords } from '../passwords/spread-passwords.js';
-import { offerSettings, sendSecrets } from '../node-commands.js';
-import type { Run } from './step.js';
+import { spreadPasswords } from '../shared/spread-passwords.js';
+import { offerSettings, sendSecrets } from '../shared/node-commands.js';
+import type { Run } from '../shared/step.js';
 
 export async function resendSecrets({ cluster: { prefix, nodes }, docker, report, withLive }: Run): Promise<void> {
   const answers = await Promise.all(

@@ -14,20 +14,20 @@ import { sendBackupSettings } from '../backups/backup-settings.js';
 import { awaitFirstBackup } from '../backups/first-backup.js';
 import { sealArchives } from '../backups/seal-archives.js';
 import { storePasswords } from '../backups/stored-passwords.js';
-import { updateCredentialsAuthority } from '../clients/write-credentials.js';
-import { applyProtection } from '../deploy/protect.js';
+import { updateCredentialsAuthority } from '../credentials/write-credentials.js';
+import { applyProtection } from '../protection/protect.js';
 import { updateExtensions } from '../extensions/update-extensions.js';
 import { preferPrimary } from '../leader/prefer.js';
-import { spreadPasswords } from '../passwords/spread-passwords.js';
-import { enforceSettings } from '../settings/enforce-settings.js';
+import { spreadPasswords } from '../shared/spread-passwords.js';
+import { enforceSettings } from '../members/enforce-settings.js';
 import { reconcileSite } from '../sites/reconcile-site.js';
 import { applyTls } from '../tls/apply.js';
 import { upgradePostgres } from '../upgrade/upgrade.js';
-import { recordVersion } from '../version.js';
-import { storeDeclaration } from './declaration.js';
+import { recordVersion } from '../shared/version.js';
+import { storeDeclaration } from '../shared/declaration.js';
 import { awaitServers, configureCompanions } from './health.js';
 import { repairReplication, resendSecrets, resendSettings } from './repairs.js';
-import type { Run, Step } from './step.js';
+import type { Run, Step } from '../shared/step.js';
 import { removeOldImages } from '../machines/old-images.js';
 
 export const steps: readonly Step[] = [

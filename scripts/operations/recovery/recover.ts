@@ -15,7 +15,7 @@ import type { Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';
 import { openWatch } from '../../access/read.js';
 import { findNode, isReportReplica, primaryOf, type ClusterView } from '../../access/view.js';
-import { runNodeCommand, sendSecrets } from '../node-commands.js';
+import { runNodeCommand, sendSecrets } from '../shared/node-commands.js';
 import { isIncomplete, type RecoverPlan, type Surveyed } from './recover-plan.js';
 
 type Recovery = Extract<RecoverPlan, { kind: 'recover' }>;

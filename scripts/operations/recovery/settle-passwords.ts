@@ -13,8 +13,8 @@ import { InterruptedError, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { acceptCertificates } from '../access/client-authorities.js';
 import { storePasswords } from '../backups/stored-passwords.js';
-import { updateRolePassword } from '../clients/write-credentials.js';
-import { spreadPasswords } from '../passwords/spread-passwords.js';
+import { updateRolePassword } from '../credentials/write-credentials.js';
+import { spreadPasswords } from '../shared/spread-passwords.js';
 
 const deadline = 60_000;
 

@@ -1,7 +1,7 @@
 /** An emptied server has none of the reloadable settings, such as `archive_timeout`, and may be the next primary. */
 import type { Docker } from '../../access/docker.js';
 import type { Report } from '../../lib/report.js';
-import { offerSettings } from '../node-commands.js';
+import { offerSettings } from '../shared/node-commands.js';
 import { readSentSettings } from '../settings/sent-settings.js';
 
 /** Gives `others` those of server `source`. A failure is only reported: the status names settings that differ. */

@@ -18,7 +18,7 @@ import { askArchives } from '../backups/archive-record.js';
 import { archiveNow } from '../backups/make-backup.js';
 import { demotionFile, putBeside } from '../backups/store-files.js';
 import { storePasswords } from '../backups/stored-passwords.js';
-import { settle } from '../deploy/settle.js';
+import { settle } from '../shared/settle.js';
 import { electionOf, endOf } from './end-of-wal.js';
 import { causesOf, onEach, runStep, type Results } from './node-steps.js';
 import { makeRestartpoints } from './restartpoints.js';

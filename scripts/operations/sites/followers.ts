@@ -17,7 +17,7 @@ import { sizeText } from '../../status/format.js';
 import { closeServers } from '../access/send.js';
 import { archiveLines } from '../backups/backup-settings.js';
 import { sendSizing } from '../machines/sizing.js';
-import { seeLogs, sendSecrets, sendSettings, waitForState } from '../node-commands.js';
+import { seeLogs, sendSecrets, sendSettings, waitForState } from '../shared/node-commands.js';
 import { sendTlsAtOnce } from '../tls/apply.js';
 import { inheritAuthority, inheritPasswords, readStoredSecrets } from './inherit-secrets.js';
 import type { Standby } from './source-archive.js';

@@ -14,7 +14,7 @@ import { positionOf } from '../../lib/lsn.js';
 import type { Report } from '../../lib/report.js';
 import { generateRaftKey, randomPassword } from '../../state/secrets.js';
 import { awaitWrites } from '../leader/await-writes.js';
-import { initialClusterOf } from '../node-commands.js';
+import { initialClusterOf } from '../shared/node-commands.js';
 import { comparePositions } from './catch-up.js';
 import { causesOf, onEach, runStep } from './node-steps.js';
 

@@ -12,10 +12,10 @@ import { fitsVerifier } from '../../lib/verifier.js';
 import type { Archive } from '../../state/archives.js';
 import { askStore } from '../backups/restore-source.js';
 import { passwordsAmong } from '../backups/stored-passwords.js';
-import { recordPasswords, spreadPasswords } from '../passwords/spread-passwords.js';
+import { recordPasswords, spreadPasswords } from '../shared/spread-passwords.js';
 import { updateCredentials } from '../recovery/settle-passwords.js';
 import { sendTlsAtOnce } from '../tls/apply.js';
-import { authoritiesIn } from '../tls/stored-authority.js';
+import { authoritiesIn } from '../backups/stored-authority.js';
 
 interface Tools {
   readonly docker: Docker;

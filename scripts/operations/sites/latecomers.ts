@@ -7,7 +7,7 @@ import { writeSite } from '../../access/site.js';
 import { awaitPrimary } from '../../catalog/session.js';
 import type { Report } from '../../lib/report.js';
 import { addMember } from '../members/add-member.js';
-import type { Run } from '../reconcile/step.js';
+import type { Run } from '../shared/step.js';
 import { joinLater } from './form-group.js';
 
 const answerDeadline = 60_000;

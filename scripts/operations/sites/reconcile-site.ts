@@ -9,8 +9,8 @@ import type { Report } from '../../lib/report.js';
 import type { RollingUpdateLock } from '../../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { describeHolder } from '../members/departure-tools.js';
-import { seeLogs, waitForState } from '../node-commands.js';
-import type { Run } from '../reconcile/step.js';
+import { seeLogs, waitForState } from '../shared/node-commands.js';
+import type { Run } from '../shared/step.js';
 import { pendingSource } from './rules.js';
 
 /** Milliseconds. A server may have much WAL to replay before it serves again. */

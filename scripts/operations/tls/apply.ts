@@ -12,15 +12,25 @@ import { dueAt, firstIn, namesMissing, namesOf, newestOf } from '../../../cluste
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { readSecrets, secretsPath } from '../../state/secrets.js';
-import { readTls, stageOf, stages, trustedBy, writeTls, type Identity, type TlsState } from '../../state/tls-state.js';
+import {
+  readTls,
+  signerOf,
+  stageOf,
+  stages,
+  trustedBy,
+  writeTls,
+  type Authority,
+  type Identity,
+  type TlsState,
+} from '../../state/tls-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { problemsOfMembers } from '../../status/health.js';
 import { answeringObjects, type Docker } from '../../access/docker.js';
 import { copyTls } from '../../access/server-tls.js';
 import type { ClusterView } from '../../access/view.js';
-import { issueCertificate, signerOf, type Authority } from './issue.js';
-import { sendToCompanions, sendToServers, type SendTools } from './send.js';
-import { authoritiesIn } from './stored-authority.js';
+import { issueCertificate } from './issue.js';
+import { sendToCompanions, sendToServers, type SendTools } from '../shared/send-tls.js';
+import { authoritiesIn } from '../backups/stored-authority.js';
 import { usersIdentity } from './users-certificate.js';
 
 export interface TlsTools extends SendTools {

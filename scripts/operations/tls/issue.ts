@@ -3,14 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { dayMs } from '../../../cluster/certificates.js';
 import { UserError } from '../../lib/errors.js';
-import type { Identity } from '../../state/tls-state.js';
+import type { Authority, Identity } from '../../state/tls-state.js';
 import type { Engine } from '../../access/engine.js';
-
-/** A CA of the cluster's own. */
-export interface Authority {
-  readonly authority: string;
-  readonly authorityKey: string;
-}
 
 export interface Order {
   readonly prefix: string;
@@ -108,10 +102,4 @@ export async function issueCertificate(order: Order, image: string, engine: Engi
     certificate: file('server.crt'),
     key: file('server.key'),
   };
-}
-
-/** Undefined for a certificate of the user's. */
-export function signerOf(identity: Identity | undefined): Authority | undefined {
-  if (identity?.authorityKey === undefined) return undefined;
-  return { authority: identity.authority, authorityKey: identity.authorityKey };
 }

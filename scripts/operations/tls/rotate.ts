@@ -4,12 +4,12 @@ import { machineName, withoutLost } from '../../../cluster/hosts.js';
 import { dueAt, firstIn, namesOf } from '../../../cluster/certificates.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { isInForce, type TlsState } from '../../state/tls-state.js';
+import { isInForce, signerOf, type TlsState } from '../../state/tls-state.js';
 import { answeringObjects, containersOf, type Docker } from '../../access/docker.js';
 import { copyTls, findTls } from '../../access/server-tls.js';
 import { spread, withIdentity } from './apply.js';
-import { issueCertificate, signerOf } from './issue.js';
-import type { SendTools } from './send.js';
+import { issueCertificate } from './issue.js';
+import type { SendTools } from '../shared/send-tls.js';
 
 export interface Rotated {
   readonly state: TlsState;

@@ -17,7 +17,7 @@ import {
 import { readTls, serverLines, type Identity } from '../../state/tls-state.js';
 import type { Docker } from '../../access/docker.js';
 import { merged, type Findings } from '../../preflight/findings.js';
-import { tryOnce } from '../checks/trial.js';
+import { tryOnce } from '../shared/try-once.js';
 
 type Field = 'certificate' | 'key' | 'ca';
 

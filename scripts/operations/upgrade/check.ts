@@ -10,7 +10,7 @@ import { readServerRecords } from '../../access/server-records.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { PlannedUpgrade } from '../../plan/upgrade.js';
-import { declarationRecord } from '../reconcile/declaration.js';
+import { declarationRecord } from '../shared/declaration.js';
 import { decide, type Decision } from './decide.js';
 import { describeIndex, listStaleIndexes } from './indexes.js';
 import { findLibraryRefusals } from './libraries.js';

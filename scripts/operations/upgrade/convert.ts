@@ -16,7 +16,7 @@ import type { Report } from '../../lib/report.js';
 import { generateRaftKey, randomPassword } from '../../state/secrets.js';
 import { withClientsHeld } from '../clients/hold-clients.js';
 import { awaitWrites } from '../leader/await-writes.js';
-import { initialClusterOf } from '../node-commands.js';
+import { initialClusterOf } from '../shared/node-commands.js';
 import { maxPauseOf } from './pause.js';
 import { UpgradeSession } from './session.js';
 import { settleUpgrade } from './settle.js';

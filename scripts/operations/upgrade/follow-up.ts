@@ -16,7 +16,7 @@ import { required } from '../../lib/shell.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
 import { backupServer, makeBackup, readBackupsOf } from '../backups/make-backup.js';
 import { storePasswords } from '../backups/stored-passwords.js';
-import { settle } from '../deploy/settle.js';
+import { settle } from '../shared/settle.js';
 import { awaitSlotCopies } from '../leader/await-slots.js';
 import { listDatabases, listStaleIndexes, rebuildIndexes } from './indexes.js';
 import { linkSystems } from './link-systems.js';

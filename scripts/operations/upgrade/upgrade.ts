@@ -13,7 +13,7 @@ import { awaitPrimary } from '../../catalog/session.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { archiveNow, makeBackup } from '../backups/make-backup.js';
 import { switchover } from '../leader/switchover.js';
-import type { Run } from '../reconcile/step.js';
+import type { Run } from '../shared/step.js';
 import { expectUpgradable } from './check.js';
 import { convertCluster } from './convert.js';
 import { extensionPath, followUp } from './follow-up.js';

@@ -7,7 +7,7 @@ import type { Report } from '../../lib/report.js';
 import { loadOf } from '../../verify/load.js';
 import { detailLines } from '../../verify/summary.js';
 import { verifyCluster } from '../../verify/verify-cluster.js';
-import { throttledReport } from '../checks/expect-agreement.js';
+import { throttledReport } from '../members/expect-agreement.js';
 
 /** @throws UserError with the findings */
 export async function expectVerified(live: Live, report: Report): Promise<void> {

@@ -108,6 +108,7 @@ export const table: readonly Row[] = [
   feature(
     [
       'scripts/operations/sites/*',
+      'scripts/operations/cutover/*',
       'scripts/commands/follow.ts',
       'scripts/commands/promote.ts',
       'scripts/commands/demote.ts',

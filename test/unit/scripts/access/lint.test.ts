@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 const eslint = new ESLint({
   cwd: join(import.meta.dirname, '../../../..'),
   overrideConfig: [tseslint.configs.disableTypeChecked],
-  ruleFilter: ({ ruleId }) => ruleId === 'access/layer' || ruleId === 'folders/order',
+  ruleFilter: ({ ruleId }) => ruleId === 'access/layer' || ruleId.startsWith('folders/'),
 });
 
 /** The rule of each finding; null stands for a syntax error. */
@@ -15,7 +15,7 @@ async function findings(filePath: string, code: string) {
   return result?.messages.map(({ ruleId }) => ruleId);
 }
 
-const operation = 'scripts/operations/example.ts';
+const operation = 'scripts/operations/tls/example.ts';
 const startsTerraform = 'scripts/lib/interruption.ts';
 
 describe('the lint rule of the access layer', () => {
@@ -60,8 +60,18 @@ describe('the lint rule of the order of the folders', () => {
     expect(await findings(file, code)).toEqual(['folders/order']);
   });
 
+  it.each([
+    ['shared/example.ts', "import { applyTls } from '../tls/apply.js';"],
+    ['sites/example.ts', "import type { ReconcileOptions } from '../reconcile/reconcile.js';"],
+    ['backups/database/example.ts', "await import('../../deploy/start.js');"],
+    ['new/example.ts', 'export {};'],
+    ['example.ts', 'export {};'],
+  ])('forbids in scripts/operations/%s: %s', async (file, code) => {
+    expect(await findings(`scripts/operations/${file}`, code)).toEqual(['folders/floors']);
+  });
+
   it('allows a lower folder, the own one, and what is outside scripts/', async () => {
-    const code = "import '../../access/docker.js'; import '../version.js'; import '../../../cluster/hosts.js';";
+    const code = "import '../../access/docker.js'; import '../shared/version.js'; import '../../../cluster/hosts.js';";
     expect(await findings('scripts/operations/tls/example.ts', code)).toEqual([]);
   });
 });

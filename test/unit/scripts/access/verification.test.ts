@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { refuseUnlessAgreed } from '../../../../scripts/operations/checks/expect-agreement.js';
+import { refuseUnlessAgreed } from '../../../../scripts/operations/members/expect-agreement.js';
 import { repairLines } from '../../../../scripts/verify/repair.js';
 import { outcomeOf, withOpenFindings, type Finding, type Gap } from '../../../../scripts/access/verification.js';
 import { finding, first, primary, result, second } from '../verify/results.js';

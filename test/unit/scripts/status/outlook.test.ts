@@ -3,7 +3,7 @@ import { found, notYet, waitUntil } from '../../../../scripts/lib/wait.js';
 import type { NodeState } from '../../../../scripts/access/node-state.js';
 import { notYetIn } from '../../../../scripts/status/outlook.js';
 import type { ClusterView, NodeView } from '../../../../scripts/access/view.js';
-import { settle } from '../../../../scripts/operations/deploy/settle.js';
+import { settle } from '../../../../scripts/operations/shared/settle.js';
 import { fakeClock, healthyView, state, withNode } from '../fakes.js';
 
 const minute = 60_000;

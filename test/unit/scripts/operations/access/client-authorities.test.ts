@@ -14,7 +14,7 @@ import { newPassword } from '../../../../../scripts/catalog/passwords.js';
 import { awaitPrimary, type Query } from '../../../../../scripts/catalog/session.js';
 import { enforceCertificates } from '../../../../../scripts/operations/access/client-authorities.js';
 import { enforceAccess } from '../../../../../scripts/operations/access/enforce.js';
-import type { Run } from '../../../../../scripts/operations/reconcile/step.js';
+import type { Run } from '../../../../../scripts/operations/shared/step.js';
 
 vi.mock('../../../../../scripts/catalog/session.js');
 vi.mock('../../../../../scripts/access/recover-secrets.js');

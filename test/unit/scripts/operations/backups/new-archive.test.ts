@@ -12,7 +12,7 @@ import { sendBackupSettings } from '../../../../../scripts/operations/backups/ba
 import { beginNewArchive } from '../../../../../scripts/operations/backups/new-archive.js';
 import { sendNewS3Keys } from '../../../../../scripts/operations/backups/new-s3-keys.js';
 import { storePasswords } from '../../../../../scripts/operations/backups/stored-passwords.js';
-import { authorityLines } from '../../../../../scripts/operations/tls/stored-authority.js';
+import { authorityLines } from '../../../../../scripts/operations/backups/stored-authority.js';
 import { archiveOf } from '../../../../../scripts/state/archives.js';
 import { serverLines } from '../../../../../scripts/state/tls-state.js';
 import { FakeVolumes } from '../../fake-volumes.js';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { clusterTopology } from '../../../../../cluster/topology.js';
-import { bootstrapTitles, trialTitle } from '../../../../../scripts/operations/deploy/deploy-lines.js';
+import { bootstrapTitles, trialTitle } from '../../../../../scripts/operations/shared/step-titles.js';
 import { initLines, provenBy } from '../../../../../scripts/operations/deploy/init-page.js';
 import { pageCommands, pageOutput, translated } from '../../../../cluster/pages/page.js';
 

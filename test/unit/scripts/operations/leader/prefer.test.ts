@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Preference } from '../../../../../scripts/access/preference.js';
 import { preferPrimary } from '../../../../../scripts/operations/leader/prefer.js';
-import { restReturn } from '../../../../../scripts/operations/leader/rest-return.js';
+import { restReturn } from '../../../../../scripts/operations/machines/rest-return.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { declared } from '../../fake-group.js';
 import { container, failed, fakeDocker, healthyView, ok, silentReport, withNode } from '../../fakes.js';

@@ -4,7 +4,7 @@ import type { Machine } from '../../../../../cluster/hosts.js';
 import { Engine } from '../../../../../scripts/access/engine.js';
 import { clusterDirectory } from '../../../../../scripts/lib/paths.js';
 import { isFree } from '../../../../../scripts/preflight/guards.js';
-import { buildCompanionImage, buildImage } from '../../../../../scripts/operations/deploy/build-image.js';
+import { buildCompanionImage, buildImage } from '../../../../../scripts/operations/machines/build-image.js';
 import { tryPorts } from '../../../../../scripts/operations/machines/try-ports.js';
 import { releasePorts, takePorts } from '../../../../support/ports.js';
 import { clusterOn, machinesIn, threeMachines } from '../../fake-machines.js';

@@ -3,7 +3,7 @@ import { answeringEngines } from '../../../../../scripts/access/engines.js';
 import type { Archive } from '../../../../../scripts/state/archives.js';
 import { wayToStore } from '../../../../../scripts/operations/backups/backup-settings.js';
 import { stopAbandonedRestore } from '../../../../../scripts/operations/backups/pending-restore.js';
-import { applyProtection, releaseVolume } from '../../../../../scripts/operations/deploy/protect.js';
+import { applyProtection, releaseVolume } from '../../../../../scripts/operations/protection/protect.js';
 import { noAnswer } from '../../../../../scripts/access/read-node.js';
 import { planSwitchover } from '../../../../../scripts/operations/leader/switchover-plan.js';
 import { saveVerification } from '../../../../../scripts/access/verification-record.js';

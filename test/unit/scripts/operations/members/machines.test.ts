@@ -12,7 +12,7 @@ import { isMember } from '../../../../../scripts/operations/members/departure.js
 import { whyMarkedMustStay } from '../../../../../scripts/operations/members/remove-member-plan.js';
 import { removeMember } from '../../../../../scripts/operations/members/remove-member.js';
 import { prepareReplacement } from '../../../../../scripts/operations/members/roll.js';
-import { sendSecrets } from '../../../../../scripts/operations/node-commands.js';
+import { sendSecrets } from '../../../../../scripts/operations/shared/node-commands.js';
 import { readExistingCluster } from '../../../../../scripts/access/read.js';
 import { fakeCluster } from '../../fake-cluster.js';
 import { FakeGroup, fakeLock, fakePause } from '../../fake-group.js';

@@ -4,7 +4,7 @@ import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import type { Following, Promotion, Site } from '../../../../../scripts/access/site.js';
 import { electionOf, endOf, newestOf } from '../../../../../scripts/operations/sites/end-of-wal.js';
 import { canBeginAgain, chooseDonor } from '../../../../../scripts/operations/sites/form-group.js';
-import { forcedText } from '../../../../../scripts/operations/sites/promote.js';
+import { forcedText } from '../../../../../scripts/operations/cutover/promote.js';
 import { siteRefusal } from '../../../../../scripts/operations/sites/rules.js';
 import { forkAfter } from '../../../../../scripts/operations/sites/undo-gap.js';
 

@@ -1,7 +1,7 @@
 /** Cluster east, its standby cluster west, and the commands that move between them. */
 import { siteRecord, type Site } from '../../../../../scripts/access/site.js';
-import { follow, type FollowRequest } from '../../../../../scripts/operations/sites/follow.js';
-import { promote, undoPromotion, type PromoteRequest } from '../../../../../scripts/operations/sites/promote.js';
+import { follow, type FollowRequest } from '../../../../../scripts/operations/cutover/follow.js';
+import { promote, undoPromotion, type PromoteRequest } from '../../../../../scripts/operations/cutover/promote.js';
 import type { Context, FakeSite } from '../../fake-site.js';
 import { backup, FakeWorld, type Point } from '../../fake-world.js';
 

@@ -9,7 +9,7 @@ import type { Archive } from '../../../../../scripts/state/archives.js';
 import { dayMs, firstIn, namesMissing, validityOf } from '../../../../../cluster/certificates.js';
 import { readServerLines, writeTls } from '../../../../../scripts/state/tls-state.js';
 import { prepareTls } from '../../../../../scripts/operations/tls/apply.js';
-import { authoritiesIn, authorityLines } from '../../../../../scripts/operations/tls/stored-authority.js';
+import { authoritiesIn, authorityLines } from '../../../../../scripts/operations/backups/stored-authority.js';
 import { tryTls } from '../../../../../scripts/operations/tls/users-certificate.js';
 import { companyCertificate, issued, shellEngine, writeIdentity } from '../../../../support/certificates.js';
 import { declared, newHome, World } from './world.js';

@@ -1,0 +1,224 @@
+/** The command `promote`: the order of a promotion's steps, and of its undoing (safety.md R46). */
+import { commandName } from '../../../base/commands.mjs';
+import { withoutReportReplicas } from '../../../cluster/report-replicas.js';
+import { delaySeconds } from '../../../cluster/settings/standby.js';
+import { answeringObjects } from '../../access/docker.js';
+import { askState } from '../../access/node-state.js';
+import type { Live } from '../../access/open.js';
+import { refreshSecrets } from '../../access/recover-secrets.js';
+import { readServerRecords, updateServerRecord } from '../../access/server-records.js';
+import { siteRecord, writeSite, type Following, type Promotion } from '../../access/site.js';
+import type { ClusterView } from '../../access/view.js';
+import { isRefusal, unlessRefusal, UserError } from '../../lib/errors.js';
+import { positionOf } from '../../lib/lsn.js';
+import type { Report } from '../../lib/report.js';
+import { closeArchives } from '../../state/archives.js';
+import { momentText } from '../../status/backup-lines.js';
+import { changeArchives } from '../backups/archive-record.js';
+import { awaitFirstBackup } from '../backups/first-backup.js';
+import { keepFollowedKey } from '../backups/followed-keys.js';
+import { configurePoolers } from '../clients/companions.js';
+import { declarationRecord, type AppliedDeclaration } from '../shared/declaration.js';
+import { reconcileAll, reconcileBeforeDeploy } from '../reconcile/reconcile.js';
+import { sendSource } from '../sites/followers.js';
+import { formGroup, type Formation } from '../sites/form-group.js';
+import { inheritPasswords, renewCredentials } from '../sites/inherit-secrets.js';
+import { askerOf, prepareForced, preparePlanned, type Forced } from '../sites/prepare-promotion.js';
+import { withSource, type AskSource, type SourcePlace } from '../sites/reach-source.js';
+
+export interface PromoteRequest extends Forced {
+  readonly force: boolean;
+  readonly place: SourcePlace;
+}
+
+/** Call it under the cluster's lock. @returns the status, which is healthy @throws UserError */
+export async function promote(live: Live, request: PromoteRequest, report: Report): Promise<ClusterView> {
+  const { prefix, docker } = live;
+  const { applied, following, promotion: earlier } = await readTarget(live);
+  const cluster = votersOf(applied);
+  const conclude = async (begun: Promotion, ask?: AskSource) => {
+    const done = following === undefined ? begun : await takeOver(begun, { applied, following, request }, live, report);
+    if (done.plan?.kind === 'forced') report.note(forcedText(prefix, done));
+    return done.plan?.kind === 'planned' && done.stage === 'done'
+      ? confirm(done, ask, request.place, live, report)
+      : done;
+  };
+  const run = async () => {
+    if (earlier?.plan !== undefined && earlier.isFinished !== true) {
+      expectSameRequest(earlier, request);
+      report.note(`finishes the promotion of ${momentText(earlier.plan.acceptedAt)}, and demotes no cluster now`);
+      return conclude(earlier);
+    }
+    if (following === undefined) throw noStandby(prefix);
+    const target = { cluster, following, promotion: earlier, docker, report };
+    if (request.force) return conclude(await prepareForced(target, request));
+    return withSource(following.source, request.place, async (ask) => conclude(await preparePlanned(target, ask), ask));
+  };
+  const promotion = await run();
+  const view = await completeCluster(applied, live, report).catch((error: unknown) => {
+    if (!isRefusal(error)) throw error;
+    throw new UserError(
+      `cluster ${prefix} is promoted, but ${error.message}\nFix that, then run ${commandName('start')}`,
+    );
+  });
+  if (promotion.plan?.kind === 'forced' || promotion.stage === 'confirmed')
+    // the reconciler has admitted the latecomers meanwhile
+    await writeSite(prefix, docker, { promotion: { ...promotion, latecomers: [], isFinished: true } });
+  return view;
+}
+
+/** Every founder of a group gets a vote, so a report replica joins afterwards, like a server that has missed the promotion. */
+function votersOf({ cluster }: AppliedDeclaration): AppliedDeclaration['cluster'] {
+  return { ...cluster, nodes: withoutReportReplicas(cluster.nodes) };
+}
+
+function noStandby(prefix: string): UserError {
+  return new UserError(
+    `cluster ${prefix} is no standby cluster, so there is nothing to promote; with standbyOf, ${commandName('follow')} makes it one`,
+  );
+}
+
+async function readTarget({ prefix, docker }: Live) {
+  const records = await readServerRecords(prefix, docker);
+  const [applied, site] = [records.get(declarationRecord), records.get(siteRecord)];
+  if (applied === undefined || site === undefined) throw noStandby(prefix);
+  return { applied, ...site };
+}
+
+function expectSameRequest({ plan }: Promotion, { time }: PromoteRequest): void {
+  if (time === undefined || time === plan?.time) return;
+  const target = plan?.time === undefined ? 'the end of the archive' : momentText(Number(plan.time) * 1000);
+  throw new UserError(`a promotion to ${target} has begun, and cannot get another time; run ${commandName('promote')}`);
+}
+
+interface TakeOver {
+  readonly applied: AppliedDeclaration;
+  readonly following: Following;
+  readonly request: PromoteRequest;
+}
+
+/** From its first record on, the promotion can only be finished. */
+async function takeOver(begun: Promotion, parts: TakeOver, live: Live, report: Report): Promise<Promotion> {
+  const { applied, following, request } = parts;
+  const { prefix, docker } = live;
+  const { plan } = begun;
+  if (plan === undefined) throw new Error('an accepted promotion has no plan');
+  const record = async (promotion: Promotion) => writeSite(prefix, docker, { following, promotion });
+  const donor = await report
+    .step(`cluster ${prefix} accepts writes`, async () => {
+      await record(begun);
+      const recordDonor: Formation['recordDonor'] = async (one, now) => record({ ...begun, plan: now, donor: one });
+      const { allowPartial } = request;
+      return formGroup(
+        { cluster: votersOf(applied), plan, donor: begun.donor, recordDonor, allowPartial },
+        live,
+        report,
+      );
+    })
+    .catch((error: unknown) => {
+      if (!isRefusal(error)) throw error;
+      throw new UserError(`${error.message}\nFix that, then run ${commandName('promote')} again: it resumes from here`);
+    });
+  // their clients wait for it; the reconciler tries again
+  if (applied.cluster.poolers !== undefined) await configurePoolers(applied.cluster, live, report).catch(unlessRefusal);
+  // a `follow` that was interrupted has left the archive of the former history open
+  await changeArchives({ prefix, docker }, () => {
+    closeArchives(prefix);
+  });
+  await keepFollowedKey(prefix, docker, following);
+  const latecomers = applied.cluster.nodes.map(({ id }) => id).filter((id) => !donor.founders.includes(id));
+  const done = { ...begun, donor, latecomers, stage: 'done' } as const;
+  await writeSite(prefix, docker, { promotion: done });
+  return done;
+}
+
+/** What a forced promotion has, and what it leaves. Pure. */
+export function forcedText(prefix: string, { source, plan, donor }: Promotion): string {
+  const { at = 0, isExact = false } =
+    donor?.lastCommit === undefined ? (plan?.lastCommit ?? {}) : { at: donor.lastCommit, isExact: true };
+  // a server that had come further has failed since
+  const isShort = donor?.lastCommit === undefined && positionOf(donor?.lsn ?? '') < positionOf(plan?.limit ?? '0/0');
+  return (
+    `The last commit that cluster ${prefix} has is ${isExact && !isShort ? 'of' : 'from before'} ${new Date(at).toISOString()}, at or before LSN ${donor?.lsn ?? ''}.\n` +
+    `warning: cluster ${source} may still accept writes, and may hold commits that ${prefix} lacks. Keep its clients away. ` +
+    `Making it a standby replaces that data, which is Dangerous. Subscriptions of ${prefix} are disabled.`
+  );
+}
+
+/** Without this, the source's data counts as the only copy of its commits. */
+async function confirm(done: Promotion, ask: AskSource | undefined, place: SourcePlace, live: Live, report: Report) {
+  const { prefix, docker } = live;
+  const tell = async (source: AskSource) =>
+    source('confirm', { id: done.id, promotedAt: done.plan?.acceptedAt ?? Date.now() });
+  try {
+    await (ask === undefined ? withSource(done.source, place, tell) : tell(ask));
+    const confirmed = { ...done, stage: 'confirmed' } as const;
+    await writeSite(prefix, docker, { promotion: confirmed });
+    return confirmed;
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    report.note(
+      `warning: cluster ${done.source} stays demoted, and does not know of the promotion: ${error.message}; run ${commandName('promote')} again when it answers`,
+    );
+    return done;
+  }
+}
+
+/** All that the declaration asks for and a standby cluster could not have: backups, roles, poolers. */
+async function completeCluster(applied: AppliedDeclaration, live: Live, report: Report): Promise<ClusterView> {
+  const { prefix, docker } = live;
+  const { cluster, version: storedBy } = applied;
+  await inheritPasswords(prefix, [], { docker, report });
+  await refreshSecrets(docker, prefix);
+  await renewCredentials(live, report);
+  const { containers } = await answeringObjects(prefix, docker);
+  const nodes = cluster.nodes.filter(({ id }) =>
+    containers.some(({ node, status }) => node === id && status === 'running'),
+  );
+  if (nodes.length < cluster.nodes.length) {
+    await reconcileBeforeDeploy({ cluster: { ...cluster, nodes } }, { report, storedBy });
+    const absent = cluster.nodes.filter((node) => !nodes.includes(node)).map(({ container }) => container);
+    throw new UserError(`${absent.join(', ')} does not run`);
+  }
+  const view = await reconcileAll(applied, { report, storedBy, isRestored: true });
+  // the way back begins with it
+  if (cluster.backup !== undefined && cluster.backup.schedule !== 'never') await awaitFirstBackup(live, report);
+  return view;
+}
+
+/** The target durably refuses a planned promotion, and then its source accepts writes again. @returns what to print */
+export async function undoPromotion(live: Live, place: SourcePlace): Promise<string> {
+  const { prefix, docker } = live;
+  const { applied, following } = await readTarget(live);
+  const { nodes, standbyOf } = applied.cluster;
+  const tooLate = new UserError(
+    `cluster ${prefix} has accepted the promotion, which cannot be undone; ${commandName('promote')} finishes it`,
+  );
+  if (following === undefined) throw tooLate;
+  // one that is silent may have the only record of an acceptance
+  await docker.objects(prefix);
+  for (const { container } of nodes) {
+    const answer = await askState(docker, container);
+    if (!answer.asked)
+      throw new UserError(
+        `nothing was undone: every server of cluster ${prefix} has to answer, and ${container} does not: ${answer.problem}`,
+      );
+    if (answer.state.site === 'promoting' || answer.state.formation !== 'none') throw tooLate;
+  }
+  let id = '';
+  await updateServerRecord(prefix, docker, siteRecord, async (site = {}) => {
+    if (site.following === undefined || site.promotion?.plan !== undefined) throw tooLate;
+    id = site.promotion?.id ?? '';
+    return Promise.resolve({ ...site, promotion: site.promotion && { ...site.promotion, stage: 'refused' } });
+  });
+  const asker = askerOf({ cluster: applied.cluster, following }, id);
+  const wasDemoted = await withSource(following.source, place, async (ask) => ask('lift', asker));
+  await writeSite(prefix, docker, { following });
+  const delay = standbyOf === undefined ? 0 : delaySeconds(standbyOf);
+  await Promise.all(nodes.map(async ({ container }) => sendSource(container, { following, delay }, docker)));
+  // only a server that meets the source's new timeline finds out whether it has replayed too much
+  return (
+    `Cluster ${following.source} accepts writes ${wasDemoted ? 'again' : 'as before'}, and ${prefix} stays its standby cluster. ` +
+    `As after a failover, ${commandName('status')} tells if ${prefix} must be restored again.`
+  );
+}

@@ -1,0 +1,87 @@
+/**
+ * The cluster's version is the highest that any of its servers has. A deploy records its own on a majority before it
+ * changes a server, and an older program changes nothing from then on.
+ */
+import { compareVersions, highestVersion, programVersion } from '../../../base/version.mjs';
+import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { majority } from '../../../cluster/quorum.js';
+import type { Docker } from '../../access/docker.js';
+import { readVolumeVersion, writeVolumeVersion, type VolumeVersion } from '../../access/server-versions.js';
+import { listServerVolumes } from '../../access/server-volumes.js';
+import { changeRecord } from '../../state/deploy-record.js';
+import { UserError } from '../../lib/errors.js';
+import { projectDirectory } from '../../lib/paths.js';
+import type { Report } from '../../lib/report.js';
+import { newerSentence } from '../../status/version.js';
+
+/** @returns undefined if no server has one @throws UserError if that is not known */
+export async function readClusterVersion(prefix: string, docker: Docker): Promise<string | undefined> {
+  const servers = await listServerVolumes(prefix, docker);
+  const quick = await Promise.all(servers.map(async (server) => readVolumeVersion(server, docker, true)));
+  // any two majorities have a server in common
+  if (versionsIn(quick).length >= majority(servers.length)) return highestVersion(versionsIn(quick));
+  const all = await Promise.all(quick.map(async (one) => (one.known ? one : readVolumeVersion(one, docker))));
+  return versionOf(prefix, all);
+}
+
+/** Call before anything is changed. @throws UserError naming the version to get, or why none could be read */
+export async function refuseNewerCluster(prefix: string, docker: Docker): Promise<void> {
+  refuseNewer(prefix, await readClusterVersion(prefix, docker));
+}
+
+/**
+ * Records this program's version in the existing volumes of the declared servers, and in cluster.json. It can be
+ * repeated, and never lowers a version.
+ *
+ * @throws UserError if the cluster is newer, or no majority of those volumes takes it
+ */
+export async function recordVersion(
+  { prefix, nodes, server }: Pick<HookCluster, 'prefix' | 'nodes' | 'server'>,
+  { docker, report }: { readonly docker: Docker; readonly report: Report },
+): Promise<void> {
+  const servers = await listServerVolumes(prefix, docker, server.image);
+  const found = await Promise.all(servers.map(async (one) => readVolumeVersion(one, docker)));
+  refuseNewer(prefix, versionOf(prefix, found));
+  const staying = found.filter(({ id }) => nodes.some((node) => node.id === id));
+  if (staying.length === 0) return;
+  const version = programVersion();
+  const outcomes = await Promise.all(
+    staying.map(async (one) => {
+      if (one.known && one.version === version) return [];
+      // a file that cannot be read may hold a higher version
+      const problem = one.known ? await writeVolumeVersion(one, version, docker) : one.problem;
+      return problem === undefined ? [] : [`volume ${one.volume}: ${problem}`];
+    }),
+  );
+  const problems = outcomes.flat();
+  const failure = `version ${version} is not recorded in ${problems.join('; ')}`;
+  if (staying.length - problems.length < majority(staying.length))
+    throw new UserError(`${failure}; fix that, then deploy again`);
+  if (problems.length > 0) report.note(`warning: ${failure}`);
+  changeRecord(prefix, { version });
+}
+
+function versionsIn(volumes: readonly VolumeVersion[]): string[] {
+  return volumes.flatMap((one) => (one.known ? (one.version ?? []) : []));
+}
+
+/** Where a volume cannot be read and the others have no version, cluster.json stands in for it. */
+function versionOf(prefix: string, volumes: readonly VolumeVersion[]): string | undefined {
+  const version = highestVersion(versionsIn(volumes));
+  const unknown = volumes.filter((one) => !one.known);
+  if (version !== undefined || unknown.length === 0) return version;
+  // without an image or a disk no server runs: a deploy asks again later, and destroy and restore must stay possible
+  if (unknown.length === volumes.length && unknown.some(({ isUnusable }) => isUnusable !== true)) {
+    const causes = unknown.map(({ volume, problem }) => `volume ${volume}: ${problem}`).join('; ');
+    throw new UserError(
+      `nothing was changed: the version of cluster ${prefix} cannot be read (${causes}); fix that, then run this again`,
+    );
+  }
+  return readRecord(recordPath(projectDirectory, prefix)).version;
+}
+
+function refuseNewer(prefix: string, version: string | undefined): void {
+  if (version === undefined || compareVersions(version, programVersion()) <= 0) return;
+  throw new UserError(`nothing was changed: ${newerSentence(prefix, version, programVersion())}`);
+}
