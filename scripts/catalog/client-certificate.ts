@@ -2,8 +2,9 @@
  * The client certificate of a role, and the CA that signs only that one. Both keys are derived from the secret that the
  * role has in place of a password, so nothing is stored, and a new secret withdraws the CA (decision 0041). Pure.
  */
-import { createECDH, createHash, createHmac, KeyObject, webcrypto } from 'node:crypto';
+import { createECDH, createHash, createHmac, webcrypto } from 'node:crypto';
 import { certificatesIn } from '../../cluster/certificates.js';
+import { algorithm, loadX509, nameOf, privateKeyOf, signCertificate, type Party, type X509 } from '../lib/x509.js';
 
 /** PEM. */
 export interface ClientIdentity {
@@ -13,11 +14,16 @@ export interface ClientIdentity {
 
 /** The CA's certificate, in PEM. @param holder names the role and the verifier of `secret` */
 export async function clientAuthority(secret: string, holder: string): Promise<string> {
-  const authority = await authorityOf(secret);
-  return issue({ ...authority, serial: serialOf(holder) }, authority, (x509) => [
-    new x509.BasicConstraintsExtension(true, 0, true),
-    new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
-  ]);
+  const x509 = await loadX509();
+  const authority = await authorityOf(x509, secret);
+  return signCertificate(x509, authority, authority, {
+    ...validity,
+    serialNumber: serialOf(holder),
+    extensions: [
+      new x509.BasicConstraintsExtension(true, 0, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
+    ],
+  });
 }
 
 /** The CA among `authorities` that belongs to `holder`. Finding it takes no secret. */
@@ -30,33 +36,27 @@ export function findAuthority(authorities: string | undefined, holder: string): 
 
 /** PostgreSQL compares the common name with the role's. */
 export async function clientIdentity(role: string, secret: string): Promise<ClientIdentity> {
-  const client = { ...(await keysOf(secret, 'client')), name: role, serial: '01' };
-  const certificate = await issue(client, await authorityOf(secret), (x509) => [
-    new x509.BasicConstraintsExtension(false, undefined, true),
-    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-    new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth]),
-  ]);
-  return { certificate, key: KeyObject.from(client.key).export({ type: 'pkcs8', format: 'pem' }).toString() };
+  const x509 = await loadX509();
+  const client = { ...(await keysOf(secret, 'client')), name: nameOf(x509, { CN: role }) };
+  const certificate = await signCertificate(x509, client, await authorityOf(x509, secret), {
+    ...validity,
+    serialNumber: '01',
+    extensions: [
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth]),
+    ],
+  });
+  return { certificate, key: privateKeyOf(client) };
 }
 
 /** The end is RFC 5280's word for none. Nothing would renew a certificate in time, and a password has no end either. */
 const validity = { notBefore: new Date('2000-01-01T00:00:00Z'), notAfter: new Date('9999-12-31T23:59:59Z') };
 
-const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-
-interface Party {
-  /** The common name. */
-  readonly name: string;
-  readonly key: webcrypto.CryptoKey;
-  readonly publicKey: webcrypto.CryptoKey;
-  /** Hexadecimal. */
-  readonly keyId: string;
-}
-
 /** A server sends the names of its CAs to every client, so this one does not have the role's. */
-async function authorityOf(secret: string): Promise<Party> {
+async function authorityOf(x509: X509, secret: string): Promise<Party> {
   const keys = await keysOf(secret, 'authority');
-  return { ...keys, name: `pgraft client CA ${keys.keyId}` };
+  return { ...keys, name: nameOf(x509, { CN: `pgraft client CA ${keys.keyId}` }) };
 }
 
 /** Every issued certificate depends on this exact formula. */
@@ -81,37 +81,4 @@ async function keysOf(secret: string, use: 'authority' | 'client'): Promise<Omit
 /** Hexadecimal, as Node.js prints it. The first byte keeps it positive. */
 function serialOf(holder: string): string {
   return `01${createHash('sha256').update(holder).digest('hex').slice(0, 32).toUpperCase()}`;
-}
-
-/** On demand: few commands need it. It fails to load without the polyfill. */
-async function loadX509() {
-  await import('reflect-metadata');
-  return import('@peculiar/x509');
-}
-
-type X509 = Awaited<ReturnType<typeof loadX509>>;
-
-async function issue(
-  subject: Party & { readonly serial: string },
-  issuer: Party,
-  extensionsOf: (x509: X509) => InstanceType<X509['Extension']>[],
-): Promise<string> {
-  const x509 = await loadX509();
-  // as a plain string, a name with # or a backslash would be read as an escape
-  const nameOf = ({ name }: Party) => new x509.Name([{ CN: [{ utf8String: name }] }]);
-  const certificate = await x509.X509CertificateGenerator.create({
-    ...validity,
-    serialNumber: subject.serial,
-    subject: nameOf(subject),
-    issuer: nameOf(issuer),
-    publicKey: subject.publicKey,
-    signingKey: issuer.key,
-    signingAlgorithm: algorithm,
-    extensions: [
-      ...extensionsOf(x509),
-      new x509.SubjectKeyIdentifierExtension(subject.keyId),
-      new x509.AuthorityKeyIdentifierExtension(issuer.keyId),
-    ],
-  });
-  return `${certificate.toString('pem')}\n`;
 }

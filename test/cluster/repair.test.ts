@@ -3,7 +3,6 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { localEngine } from '../../scripts/access/engines.js';
 import { dayMs, firstIn, namesOf, validityOf } from '../../cluster/certificates.js';
 import {
   exporterLines,
@@ -196,7 +195,7 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   it.each([start, 'npx pgraft-cluster rotate-tls'])('%s renews a certificate that expires soon', async (command) => {
     const state = await tlsOfServers();
     const order = { prefix: app.prefix, names: namesOf(firstIn(state.certificate)), signer: signerOf(state) };
-    const old = await issueCertificate({ ...order, now: Date.now() - 720 * dayMs }, image, localEngine());
+    const old = await issueCertificate({ ...order, now: Date.now() - 720 * dayMs });
     await sendTls({ ...state, ...old }, servers);
     expect(await adviceFor('the TLS certificate expires')).toEqual(['npx pgraft-cluster rotate-tls']);
     await must(command);
@@ -207,8 +206,8 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   it('a CA that expires soon is replaced', async () => {
     const state = await tlsOfServers();
     const order = { prefix: app.prefix, names: namesOf(firstIn(state.certificate)) };
-    const signer = await issueCertificate({ ...order, now: Date.now() - 7300 * dayMs }, image, localEngine());
-    const old = await issueCertificate({ ...order, signer }, image, localEngine());
+    const signer = await issueCertificate({ ...order, now: Date.now() - 7300 * dayMs });
+    const old = await issueCertificate({ ...order, signer });
     await sendTls({ ...state, ...old }, [...servers, ...companions]);
     await follow('the CA of the TLS certificate expires', ['npx pgraft-cluster rotate-tls --new-ca']);
   });

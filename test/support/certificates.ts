@@ -1,31 +1,12 @@
-/** Certificates for tests: those of the product's own issuing, run by this machine's OpenSSL, and those of a user's CA. */
-import { execFileSync, spawnSync } from 'node:child_process';
+/** Certificates for tests: those of the product's own issuing, and those of a user's CA. */
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Engine } from '../../scripts/access/engine.js';
-import type { Transport } from '../../scripts/access/transport.js';
 import type { Identity } from '../../scripts/state/tls-state.js';
 import { issueCertificate, type Order } from '../../scripts/operations/tls/issue.js';
 
-const refuse = () => {
-  throw new Error('this engine only runs sh');
-};
-
-/** Runs on this machine what a temporary container would give to sh. */
-export function shellEngine(others: Partial<Transport> = {}): Engine {
-  const run: Transport['run'] = async (args, options) => {
-    if (!args.includes('--entrypoint')) return (others.run ?? refuse)(args, options);
-    const { status, stdout, stderr } = spawnSync('sh', args.slice(args.indexOf('-c')), {
-      input: options.input,
-      encoding: 'utf8',
-    });
-    return { exitCode: status, signal: null, stdout, stderr, duration: 1 };
-  };
-  return new Engine('Docker', { spawn: refuse, connect: refuse, ...others, run });
-}
-
 export async function issued(order: Partial<Order> = {}): ReturnType<typeof issueCertificate> {
-  return issueCertificate({ prefix: 'pgraft', names: ['localhost', '127.0.0.1'], ...order }, 'none', shellEngine());
+  return issueCertificate({ prefix: 'pgraft', names: ['localhost', '127.0.0.1'], ...order });
 }
 
 export interface CertificateFiles {

@@ -233,11 +233,7 @@ async function wantedIdentity(
   const known = [signerOf(present) ?? [], archive === undefined ? [] : await archived(archive, cluster, docker)].flat();
   const signer = newestOf(known, ({ authority }) => authority);
   if (present !== undefined && present.authority === signer?.authority && isCurrent(present, tls)) return present;
-  return issueCertificate(
-    { prefix: cluster.prefix, names: tls.names, signer },
-    cluster.server.image,
-    docker.engines[0],
-  );
+  return issueCertificate({ prefix: cluster.prefix, names: tls.names, signer });
 }
 
 function isCurrent({ certificate }: Identity, { names }: DeclaredTls): boolean {

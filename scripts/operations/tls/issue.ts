@@ -1,12 +1,23 @@
-/** Issues the cluster's certificate, and its CA if there is none. OpenSSL of the servers' image does the work. */
-import { randomBytes } from 'node:crypto';
+/** Issues the cluster's certificate, and its CA if there is none. */
+import { createPrivateKey, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
-import { dayMs } from '../../../cluster/certificates.js';
+import { commandName } from '../../../base/commands.mjs';
+import { dayMs, firstIn } from '../../../cluster/certificates.js';
 import { UserError } from '../../lib/errors.js';
-import type { Authority, Identity } from '../../state/tls-state.js';
-import type { Engine } from '../../access/engine.js';
+import {
+  algorithm,
+  loadX509,
+  nameOf,
+  privateKeyOf,
+  signCertificate,
+  type Issuer,
+  type Party,
+  type X509,
+} from '../../lib/x509.js';
+import { tlsPath, type Authority, type Identity } from '../../state/tls-state.js';
 
 export interface Order {
+  /** The settings keep it short enough for a common name, which has at most 64 characters. */
   readonly prefix: string;
   /** Host names and IP addresses. */
   readonly names: readonly string[];
@@ -19,87 +30,91 @@ export interface Order {
 const validDays = { authority: 7_305, certificate: 730 };
 /** Milliseconds by which a certificate is dated back, for clients whose clocks are behind. */
 const clockSkew = 3_600_000;
-const deadline = 60_000;
+const organization = 'pgraft-cluster';
 
-/**
- * Reads and prints files as lines of a name and base64. `openssl ca` is the one way to set both dates in every version.
- * Its arguments are the subject and the last day of the CA, the same of the certificate, and the first day of both.
- */
-const script = `
-  set -eu; umask 077
-  work=$(mktemp -d); trap 'rm -r "$work"' EXIT; cd "$work"
-  while read -r name text; do printf %s "$text" | base64 -d >"$name"; done
-  : >index
-  begin=$5
-  issue() {
-    name=$1 subject=$2 end=$3; shift 3
-    openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$name.key"
-    openssl req -config config -new -key "$name.key" -subj "$subject" -out request
-    openssl ca -config config -batch -notext -in request -keyfile authority.key -extensions "$name" \\
-      -startdate "$begin" -enddate "$end" -out "$name.crt" "$@" 2>log || { cat log >&2; exit 1; }
-  }
-  [ -e authority.key ] || issue authority "$1" "$2" -selfsign
-  issue server "$3" "$4" -cert authority.crt
-  for name in authority.crt authority.key server.crt server.key; do echo "$name $(base64 -w 0 "$name")"; done`;
-
-/** P-256 with SHA-256 suits every driver, and channel binding. Strict clients want the key identifiers. */
-function configuration(names: readonly string[]): string {
-  return `
-    [req]
-    distinguished_name = subject
-    [ca]
-    default_ca = signing
-    [signing]
-    database = index
-    new_certs_dir = .
-    rand_serial = yes
-    default_md = sha256
-    policy = subject
-    [subject]
-    organizationName = optional
-    organizationalUnitName = optional
-    commonName = supplied
-    [authority]
-    basicConstraints = critical, CA:true, pathlen:0
-    keyUsage = critical, keyCertSign, cRLSign
-    subjectKeyIdentifier = hash
-    [server]
-    basicConstraints = critical, CA:false
-    keyUsage = critical, digitalSignature
-    extendedKeyUsage = serverAuth
-    subjectKeyIdentifier = hash
-    authorityKeyIdentifier = keyid:always
-    subjectAltName = @names
-    [names]
-    ${names.map((name, index) => `${isIP(name) === 0 ? 'DNS' : 'IP'}.${index} = ${name}`).join('\n')}\n`;
+/** @throws UserError when `signer` cannot sign */
+export async function issueCertificate(order: Order): Promise<Identity & Authority> {
+  const { prefix, names, now = Date.now() } = order;
+  const x509 = await loadX509();
+  const { authority, authorityKey } = order.signer ?? (await newAuthority(x509, prefix, now));
+  const issuer = await issuerOf(x509, { authority, authorityKey }, prefix);
+  const server = await newParty(x509, { O: organization, CN: prefix });
+  const certificate = await signCertificate(x509, server, issuer, {
+    ...validity(now, validDays.certificate),
+    extensions: [
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+      new x509.SubjectAlternativeNameExtension(names.map(alternativeName)),
+    ],
+  });
+  // the library signs with any key
+  if (!firstIn(certificate).verify(firstIn(authority).publicKey))
+    throw unusableAuthority(prefix, "the CA's key does not match its certificate");
+  return { authority, authorityKey, certificate, key: privateKeyOf(server) };
 }
 
-/** @param image of the servers @throws UserError */
-export async function issueCertificate(order: Order, image: string, engine: Engine): Promise<Identity & Authority> {
-  const { prefix, names, signer, now = Date.now() } = order;
-  const date = (ms: number) => new Date(now + ms).toISOString().replaceAll(/[-:T]|\.\d+/g, '');
+async function newAuthority(x509: X509, prefix: string, now: number): Promise<Authority> {
   // clients that trust several CAs find one by its subject, and a prefix is not unique
-  const subject = `/O=pgraft-cluster/OU=${randomBytes(6).toString('hex')}/CN=${prefix} CA`;
-  const command = [
-    ...['-c', script, 'issue', subject, date(validDays.authority * dayMs)],
-    ...[`/O=pgraft-cluster/CN=${prefix}`, date(validDays.certificate * dayMs), date(-clockSkew)],
-  ];
-  const input = Object.entries({
-    config: configuration(names),
-    ...(signer && { 'authority.crt': signer.authority, 'authority.key': signer.authorityKey }),
-  })
-    .map(([name, text]) => `${name} ${Buffer.from(text).toString('base64')}\n`)
-    .join('');
-  const { ok, stdout, problem } = await engine.runContainer({ image, entrypoint: 'sh', command }, { input, deadline });
-  const file = (name: string) => {
-    const text = ok ? stdout.split('\n').find((line) => line.startsWith(`${name} `)) : undefined;
-    if (text !== undefined) return Buffer.from(text.slice(name.length + 1), 'base64').toString();
-    throw new UserError(`no certificate was issued: ${problem || `${name} is missing`}; fix that, then run this again`);
+  const party = await newParty(x509, { O: organization, OU: randomBytes(6).toString('hex'), CN: `${prefix} CA` });
+  const authority = await signCertificate(x509, party, party, {
+    ...validity(now, validDays.authority),
+    extensions: [
+      new x509.BasicConstraintsExtension(true, 0, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+    ],
+  });
+  return { authority, authorityKey: privateKeyOf(party) };
+}
+
+async function newParty(x509: X509, name: Readonly<Record<string, string>>): Promise<Party> {
+  const { privateKey, publicKey } = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  const { keyId } = await x509.SubjectKeyIdentifierExtension.create(publicKey);
+  return { name: nameOf(x509, name), key: privateKey, publicKey, keyId };
+}
+
+/**
+ * Copies the name and the key identifier from the CA's certificate: clients find the CA by them, and it may be one that
+ * an earlier version has made with OpenSSL.
+ */
+async function issuerOf(x509: X509, { authority, authorityKey }: Authority, prefix: string): Promise<Issuer> {
+  const read = async <T>(part: string, reading: () => T | Promise<T>): Promise<T> => {
+    try {
+      return await reading();
+    } catch {
+      // the parsers' messages name no more than a routine or an offset
+      throw unusableAuthority(prefix, `the CA's ${part} is damaged`);
+    }
   };
-  return {
-    authority: file('authority.crt'),
-    authorityKey: file('authority.key'),
-    certificate: file('server.crt'),
-    key: file('server.key'),
-  };
+  const { name, keyId } = await read('certificate', () => {
+    const certificate = new x509.X509Certificate(firstIn(authority).raw);
+    return {
+      name: certificate.subjectName,
+      keyId: certificate.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId,
+    };
+  });
+  if (keyId === undefined) throw unusableAuthority(prefix, "the CA's certificate has no key identifier");
+  const key = await read('key', async () => {
+    // an empty passphrase keeps OpenSSL from asking for one at the terminal
+    const der = createPrivateKey({ key: authorityKey, passphrase: '' }).export({ type: 'pkcs8', format: 'der' });
+    return webcrypto.subtle.importKey('pkcs8', der, algorithm, false, ['sign']);
+  });
+  return { name, key, keyId };
+}
+
+function validity(now: number, days: number): { notBefore: Date; notAfter: Date } {
+  return { notBefore: new Date(now - clockSkew), notAfter: new Date(now + days * dayMs) };
+}
+
+function alternativeName(name: string): { type: 'dns' | 'ip'; value: string } {
+  if (isIP(name) === 0) return { type: 'dns', value: name };
+  // the library would take ::ffff:10.0.0.1 for ::ffff:10; a URL has it in hexadecimal
+  return { type: 'ip', value: isIP(name) === 4 ? name : new URL(`https://[${name}]`).hostname.slice(1, -1) };
+}
+
+function unusableAuthority(prefix: string, cause: string): UserError {
+  return new UserError(
+    `no certificate was issued: ${cause}; replace the CA with ${commandName('rotate-tls', '--new-ca')}. ` +
+      `If no server has TLS, move ${tlsPath(prefix)} away and deploy again`,
+  );
 }

@@ -42,7 +42,7 @@ export async function rotateTls(
   const [first] = running;
   if (first?.image === undefined)
     throw new UserError(`no server of cluster ${prefix} runs; run ${commandName('start')}`);
-  const { container, image } = first;
+  const { image } = first;
   const servers = running.map((server) => server.container);
   const { state: present, silent } = await copyTls(prefix, docker, { servers });
   if (silent.length > 0) throw new UserError(`nothing was changed: ${silent.join('; ')}; see ${commandName('status')}`);
@@ -61,9 +61,7 @@ export async function rotateTls(
     throw new UserError(`nothing was changed: a new CA has to reach ${missed.join(', ')}, too; ${fix}`);
   }
   const order = { prefix, names: namesOf(firstIn(present.certificate)), signer: newAuthority ? undefined : signer };
-  const identity = await report.step('a certificate is issued', async () =>
-    issueCertificate(order, image, docker.engineOf(container)),
-  );
+  const identity = await report.step('a certificate is issued', async () => issueCertificate(order));
   const state = await report.step('the servers and poolers show it to new connections', async () =>
     spread(withIdentity(present, identity), { prefix, servers, isPartial: missed.length > 0 }, tools),
   );

@@ -199,6 +199,15 @@ describe('with TLS', () => {
     expect(world.trustOf('pgraft-rw')).toBe(world.state()?.authority);
   });
 
+  it('rotate-tls sends nothing if the key of the CA is damaged, and --new-ca repairs that', async () => {
+    const damaged = serverLines({ ...(await issued()), authorityKey: 'damaged', links: 'require', clients: 'require' });
+    for (const name of world.sent.keys()) world.sent.set(name, damaged);
+    await expect(rotateTls('pgraft', { newAuthority: false }, world.tools)).rejects.toThrow('--new-ca');
+    expect(new Set(world.sent.values())).toEqual(new Set([damaged]));
+    await rotateTls('pgraft', { newAuthority: true }, world.tools);
+    await rotateTls('pgraft', { newAuthority: false }, world.tools);
+  });
+
   it('rotate-tls names a stopped server, and makes no new CA without it', async () => {
     Object.assign(world.servers[2] ?? {}, { status: 'exited' });
     await expect(rotateTls('pgraft', { newAuthority: true }, world.tools)).rejects.toThrow('reach pgraft-replica2');

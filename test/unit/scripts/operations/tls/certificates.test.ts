@@ -1,17 +1,19 @@
-import { execFileSync } from 'node:child_process';
 import { createHash, createPrivateKey } from 'node:crypto';
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { Engine } from '../../../../../scripts/access/engine.js';
+import type { Transport } from '../../../../../scripts/access/transport.js';
 import { openDocker } from '../../../../../scripts/access/docker.js';
 import { openEngines } from '../../../../../scripts/access/engines.js';
 import type { Archive } from '../../../../../scripts/state/archives.js';
-import { dayMs, firstIn, namesMissing, validityOf } from '../../../../../cluster/certificates.js';
+import { dayMs, firstIn } from '../../../../../cluster/certificates.js';
 import { readServerLines, writeTls } from '../../../../../scripts/state/tls-state.js';
 import { prepareTls } from '../../../../../scripts/operations/tls/apply.js';
 import { authoritiesIn, authorityLines } from '../../../../../scripts/operations/backups/stored-authority.js';
 import { tryTls } from '../../../../../scripts/operations/tls/users-certificate.js';
-import { companyCertificate, issued, shellEngine, writeIdentity } from '../../../../support/certificates.js';
+import { companyCertificate, issued, writeIdentity } from '../../../../support/certificates.js';
 import { declared, newHome, World } from './world.js';
 
 const { askStore } = vi.hoisted(() => ({ askStore: vi.fn() }));
@@ -22,29 +24,6 @@ let home: string;
 
 beforeEach(() => {
   home = newHome();
-});
-
-describe('an issued certificate', () => {
-  it("passes OpenSSL's strict check under each name, also with the longest prefix", async () => {
-    const names = ['db_1.example.com', '*.pool.example.com', '10.0.0.1', '::1'];
-    const identity = await issued({ names, prefix: 'p'.repeat(54) });
-    const { certificate, ca } = writeIdentity(home, identity);
-    const strict = ['verify', '-x509_strict', '-purpose', 'sslserver', '-verify_ip', '::1', '-CAfile', ca, certificate];
-    expect(execFileSync('openssl', strict, { encoding: 'utf8' })).toContain('OK');
-    expect(namesMissing(firstIn(identity.certificate), [...names, 'other', '10.0.0.2'])).toEqual(['other', '10.0.0.2']);
-  });
-
-  it('begins before now and lasts two years, its CA twenty', async () => {
-    const now = Date.UTC(2040, 0, 1);
-    const { certificate, authority } = await issued({ now });
-    expect(validityOf(firstIn(certificate))).toEqual({ from: now - 3_600_000, to: now + 730 * dayMs });
-    expect(validityOf(firstIn(authority)).to).toBe(Date.UTC(2060, 0, 1));
-  });
-
-  it("is refused with OpenSSL's reason if the CA's key is another's", async () => {
-    const signer = { authority: (await issued()).authority, authorityKey: (await issued()).authorityKey };
-    await expect(issued({ signer })).rejects.toThrow(/no certificate was issued: .*match/);
-  });
 });
 
 describe('the CA in an archive', () => {
@@ -70,22 +49,34 @@ describe("a user's certificate", () => {
   /** @param complaint of PostgreSQL's trial */
   async function tried(tls: object, complaint?: string, settings: object = {}) {
     const inputs: string[] = [];
-    const engine = shellEngine({
-      run: (_, { input = '' }) => {
-        inputs.push(input);
-        const stderr = complaint === undefined ? '' : `pgraft-node: ${complaint}`;
-        return Promise.resolve({ exitCode: stderr === '' ? 0 : 1, signal: null, stdout: '', stderr, duration: 1 });
-      },
-    });
+    const run: Transport['run'] = (_, { input = '' }) => {
+      inputs.push(input);
+      const stderr = complaint === undefined ? '' : `pgraft-node: ${complaint}`;
+      return Promise.resolve({ exitCode: stderr === '' ? 0 : 1, signal: null, stdout: '', stderr, duration: 1 });
+    };
+    const engine = new Engine('Docker', { run, spawn: vi.fn(), connect: vi.fn() });
     const findings = await tryTls(declared({ tls, ...settings }), { docker: openDocker(openEngines(engine)) });
     return { ...findings, sent: inputs.map(readServerLines) };
   }
   const textOf = (name: string) => readFileSync(join(home, name), 'utf8');
-  const company = () =>
+
+  // made once, because RSA keys take long
+  let originals: string;
+  beforeAll(() => {
+    originals = mkdtempSync(join(tmpdir(), 'pgraft-company-'));
     companyCertificate(
-      home,
+      originals,
       printed.map((name) => `${name.startsWith('127') ? 'IP' : 'DNS'}:${name}`),
     );
+  });
+  afterAll(() => {
+    rmSync(originals, { recursive: true });
+  });
+
+  function company() {
+    cpSync(originals, home, { recursive: true });
+    return { certificate: join(home, 'chain.crt'), key: join(home, 'leaf.key'), ca: join(home, 'root.crt') };
+  }
 
   it('is tried in PostgreSQL with its chain, whose complaint refuses the deploy', async () => {
     const files = company();

@@ -8,13 +8,11 @@ import type { HookCluster } from '../../../../../cluster/hook-input.js';
 import { checkSettings } from '../../../../../cluster/settings/checks.js';
 import type { Docker } from '../../../../../scripts/access/docker.js';
 import type { DockerOutcome } from '../../../../../scripts/access/docker-errors.js';
-import { openEngines } from '../../../../../scripts/access/engines.js';
 import { generateSecrets, secretsPath, writeSecrets } from '../../../../../scripts/state/secrets.js';
 import { readServerLines, stageOf, type TlsState } from '../../../../../scripts/state/tls-state.js';
 import { applyTls, prepareTls } from '../../../../../scripts/operations/tls/apply.js';
 import { copyTls } from '../../../../../scripts/access/server-tls.js';
 import type { ClusterView } from '../../../../../scripts/access/view.js';
-import { shellEngine } from '../../../../support/certificates.js';
 import { container, failed, fakeClock, fakeDocker, healthyView, ok, silentReport } from '../../fakes.js';
 
 /** A new PGRAFT_HOME for the rest of this test, as another machine has. */
@@ -44,6 +42,8 @@ export class World {
   budget = Infinity;
   /** Replaces the answer of a container. */
   override: (name: string, command: readonly string[]) => DockerOutcome | undefined = () => undefined;
+  /** By their lines. Every command checks all servers, and parsing certificates is slow. */
+  readonly #parsed = new Map<string, TlsState | undefined>();
   readonly docker: Docker;
   readonly tools;
 
@@ -55,8 +55,7 @@ export class World {
       poolers: [{ ...running, container: 'pgraft-rw', leads: 'primary' }],
       exporter: { container: 'pgraft-exporter', status: 'running', host: undefined, port: undefined },
     } as const;
-    const fake = fakeDocker(this.servers, (...call) => this.#answer(...call), companions);
-    this.docker = { ...fake, ...openEngines(shellEngine()) };
+    this.docker = fakeDocker(this.servers, (...call) => this.#answer(...call), companions);
     const look = (): Promise<ClusterView | undefined> => Promise.resolve(healthyView(3));
     this.tools = { docker: this.docker, clock: fakeClock(), report: silentReport(), look };
   }
@@ -72,7 +71,11 @@ export class World {
   }
 
   states(): (TlsState | undefined)[] {
-    return this.servers.map(({ container: name }) => readServerLines(this.sent.get(name) ?? ''));
+    return this.servers.map(({ container: name }) => {
+      const lines = this.sent.get(name) ?? '';
+      if (!this.#parsed.has(lines)) this.#parsed.set(lines, readServerLines(lines));
+      return this.#parsed.get(lines);
+    });
   }
 
   /** The state of all servers, which must be the same. */
