@@ -9,7 +9,7 @@ import { versionOfImage } from '../../cluster/image-tag.js';
 import { oldestVersion } from '../../cluster/postgres-version.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { parseSettings } from '../../cluster/settings/sources.js';
-import { currentArchive, keepArchive, type Archive } from './archives.js';
+import { currentArchive, keepArchive, storeCertificateFile, type Archive } from './archives.js';
 import { clusterDirectory, writePrivateFile } from '../lib/paths.js';
 
 /** The version of PostgreSQL that has written an archive. */
@@ -72,7 +72,7 @@ export function withOwnCertificate(
 ): Partial<ClusterSettings> {
   const { backup } = inherited;
   if (backup?.s3?.certificate === undefined || s3?.certificate === undefined) return inherited;
-  const certificate = join(clusterDirectory(prefix), 'store-certificate.pem');
+  const certificate = join(clusterDirectory(prefix), storeCertificateFile);
   writePrivateFile(certificate, Buffer.from(s3.certificate, 'base64').toString());
   return { ...inherited, backup: { ...backup, s3: { ...backup.s3, certificate } } };
 }

@@ -6,7 +6,8 @@
  * pgBackRest would mix the WAL of two histories.
  */
 import { randomBytes } from 'node:crypto';
-import { join, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { backupSettings, type BackupSettings, type S3Store } from '../../cluster/settings/backup.js';
@@ -82,6 +83,9 @@ export function withAccess(place: Omit<Store, 'key' | 'secret'>, { key, secret, 
 export function archivesPath(prefix: string): string {
   return join(clusterDirectory(prefix), 'backups.json');
 }
+
+/** A restored cluster's copy of its store's certificate, in the cluster's directory. */
+export const storeCertificateFile = 'store-certificate.pem';
 
 /** All archives, oldest first. @throws UserError when the file is damaged */
 export function readArchives(prefix: string): readonly Archive[] {
@@ -259,12 +263,23 @@ function sameLocation(known: Archive['s3'], declared: S3Store | undefined): bool
 
 /** @throws UserError when its keys or its certificate are missing */
 export function storeOf({ certificate, ...s3 }: S3Store, current: Archive | undefined): Store {
-  const place = { ...s3, ...(certificate !== undefined && { certificate: readCertificate(certificate) }) };
+  const trusted = certificate && (keptCertificate(certificate, s3.endpoint, current) ?? readCertificate(certificate));
+  const place = { ...s3, ...(trusted !== undefined && { certificate: trusted }) };
   const access = accessTo(s3, current);
   if (access !== undefined) return withAccess(place, access);
   throw new UserError(
     'the keys of the backup store are not known; set PGRAFT_S3_KEY and PGRAFT_S3_SECRET in the environment or in .env, then deploy again',
   );
+}
+
+/**
+ * The remembered settings of a restored cluster name a file in the folder that has restored it, and reach other machines
+ * through the servers. There the cluster's archive stands in for the file.
+ */
+function keptCertificate(path: string, endpoint: string, current: Archive | undefined): string | undefined {
+  if (current?.s3?.endpoint !== endpoint || existsSync(resolve(projectDirectory, path))) return undefined;
+  const isOwnCopy = basename(path) === storeCertificateFile && current.name.startsWith(`${basename(dirname(path))}-`);
+  return isOwnCopy ? current.s3.certificate : undefined;
 }
 
 function readCertificate(path: string): string {

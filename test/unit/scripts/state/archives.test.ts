@@ -7,9 +7,11 @@ import {
   archivesPath,
   closeArchives,
   currentArchive,
+  keepsItsBucket,
   openArchive,
   readArchives,
 } from '../../../../scripts/state/archives.js';
+import { withOwnCertificate } from '../../../../scripts/state/archive-source.js';
 import { archiveLines, backupLines } from '../../../../scripts/operations/backups/backup-settings.js';
 
 const settings = { schedule: '02:00', days: 14, waiting: 3072 };
@@ -78,6 +80,48 @@ describe('the archives of a cluster', () => {
     expect(open).toThrow('there is no such file');
     writeFileSync(path, 'MII');
     expect(open).toThrow('it has no certificate');
+  });
+
+  describe('that was restored, and remembers the certificate as a path in the restoring folder,', () => {
+    const pem = (text: string) => `-----BEGIN CERTIFICATE-----\n${text}\n-----END CERTIFICATE-----\n`;
+
+    function restored() {
+      Object.entries(keys).forEach(([name, value]) => vi.stubEnv(name, value));
+      const source = {
+        name: 'one',
+        encryption: 'x',
+        s3: { ...s3, key: 'k', secret: 's', certificate: btoa(pem('A')) },
+      };
+      const inherited = { backup: { ...settings, s3: { ...s3, certificate: 'lost.pem' } } };
+      const path = withOwnCertificate(inherited, source, 'two').backup?.s3?.certificate ?? '';
+      const store = { ...s3, certificate: path };
+      const open = (changes = {}) => openArchive('two', { ...settings, s3: { ...store, ...changes } });
+      return { path, store, open, archive: open().archive };
+    }
+
+    it('keep that certificate on a machine without the file', () => {
+      const { path, store, open, archive } = restored();
+      rmSync(path);
+      expect(open()).toEqual({ archive, isNew: false });
+      expect(keepsItsBucket(archive, store)).toBe(true);
+    });
+
+    it('take a renewed one from the file', () => {
+      const { path, open } = restored();
+      writeFileSync(path, pem('B'));
+      expect(open().archive.s3?.certificate).toBe(btoa(pem('B')));
+    });
+
+    it("lend it neither to another store nor to a missing file of the user's", () => {
+      const { path, open } = restored();
+      rmSync(path);
+      for (const changes of [
+        { endpoint: 'other.example.org' },
+        { certificate: join(directory, 'two', 'mine.pem') },
+        { certificate: join(directory, 'store-certificate.pem') },
+      ])
+        expect(() => open(changes)).toThrow('there is no such file');
+    });
   });
 
   it('are never taken for none when the file is damaged', () => {
