@@ -2,14 +2,14 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
-import { expectTried } from '../operations/checks/expect-tried.js';
+import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
 import { buildCompanionImage } from '../operations/machines/build-image.js';
 import { openEngines } from '../access/engines.js';
 
 await main(async () => {
   const { cluster } = readHookCall('exporter-image', process.env);
   // a new machine gets nothing before it is checked
-  if (cluster.machines !== undefined) await expectTried(cluster);
+  if (cluster.machines !== undefined) await checkAndPrepareDeploy(cluster);
   await buildCompanionImage(cluster.prefix, 'exporter', { docker: openEngines(), report: openReport() });
   return 0;
 });

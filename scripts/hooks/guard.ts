@@ -14,7 +14,7 @@ import { removeSecrets, secretsPath } from '../state/secrets.js';
 import { backUpState } from '../state/terraform-state.js';
 import { awaitPorts, findDeletedClusters } from '../operations/deploy/deleted-clusters.js';
 import { expectFitMachines } from '../operations/checks/expect-machines.js';
-import { expectTried } from '../operations/checks/expect-tried.js';
+import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
 import { requestedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
 import { openDocker } from '../access/docker.js';
@@ -41,7 +41,7 @@ await main(async () => {
     if (requestedRestore(cluster) === undefined) removeSecrets(secretsPath(cluster.prefix));
     closeArchives(cluster.prefix);
   }
-  await expectTried(cluster);
+  await checkAndPrepareDeploy(cluster);
   beginFirstDeploy(cluster.prefix);
   console.log('ports and names are free, memory and disk suffice');
   return 0;

@@ -9,7 +9,7 @@ import { readSecrets, secretsPath, writeSecrets } from '../state/secrets.js';
 import { backUpState, forgetFormerState } from '../state/terraform-state.js';
 import { closeServers } from '../operations/access/send.js';
 import { bootstrap } from '../operations/members/bootstrap.js';
-import { expectTried } from '../operations/checks/expect-tried.js';
+import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
 import { carryMarkerOn } from '../operations/checks/marker-check.js';
 import {
   expectNoRestore,
@@ -31,7 +31,7 @@ await main(async () => {
   await backUpState(prefix);
   forgetFormerState(prefix);
   // no other hook precedes a change of the backup settings alone, or the retry of a failed Join
-  await expectTried(cluster);
+  await checkAndPrepareDeploy(cluster);
   const docker = openDocker();
   const path = secretsPath(prefix);
   const report = openReport();

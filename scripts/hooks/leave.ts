@@ -4,7 +4,7 @@ import { ownerOf } from '../../base/lock.mjs';
 import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withDepartureTools } from '../operations/members/departure-tools.js';
-import { expectTried } from '../operations/checks/expect-tried.js';
+import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
 import { releaseVolume } from '../operations/protection/protect.js';
 import { removeMember } from '../operations/members/remove-member.js';
 import { passiveSite } from '../operations/sites/rules.js';
@@ -12,7 +12,7 @@ import { openEngines } from '../access/engines.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('leave', process.env);
-  if (input.present === 'yes') await expectTried(cluster);
+  if (input.present === 'yes') await checkAndPrepareDeploy(cluster);
   // this process owns the lock, because no later hook continues the removal
   const lock = openRollingUpdateLock(cluster.prefix, ownerOf(process.pid));
   await withDepartureTools(cluster, lock, async (tools) => {

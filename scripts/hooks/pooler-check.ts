@@ -7,14 +7,14 @@ import { openDocker } from '../access/docker.js';
 import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
 import { openReport } from '../lib/report.js';
-import { expectTried } from '../operations/checks/expect-tried.js';
+import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
 import { findPoolerRefusals } from '../operations/checks/pooler-refusals.js';
 import { buildCompanionImage } from '../operations/machines/build-image.js';
 
 await main(async () => {
   const { cluster } = readHookCall('pooler-resume', process.env);
   // a new machine gets nothing before it is checked
-  if (cluster.machines !== undefined) await expectTried(cluster);
+  if (cluster.machines !== undefined) await checkAndPrepareDeploy(cluster);
   const docker = openDocker();
   const obstacles = await findPoolerRefusals(cluster, docker);
   if (obstacles.length > 0) throw new UserError(`the poolers were not changed: ${obstacles.join('\n       ')}`);

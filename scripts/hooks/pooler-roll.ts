@@ -2,7 +2,7 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
-import { expectTried } from '../operations/checks/expect-tried.js';
+import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
 import { preparePoolerReplacement } from '../operations/deploy/roll-poolers.js';
 import { buildCompanionImage } from '../operations/machines/build-image.js';
 import { withDepartureTools } from '../operations/members/departure-tools.js';
@@ -10,7 +10,7 @@ import { withDepartureTools } from '../operations/members/departure-tools.js';
 await main(async () => {
   const { input, cluster } = readHookCall('pooler-roll', process.env);
   // after a failed deploy, no Pooler-check precedes this
-  await expectTried(cluster);
+  await checkAndPrepareDeploy(cluster);
   await withDepartureTools(cluster, openRollingUpdateLock(cluster.prefix), async (tools) => {
     await buildCompanionImage(cluster.prefix, 'pooler', { docker: tools.live.docker, report: tools.report });
     await preparePoolerReplacement(input.node, tools);

@@ -3,7 +3,7 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withDepartureTools } from '../operations/members/departure-tools.js';
-import { expectTried } from '../operations/checks/expect-tried.js';
+import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
 import { prepareReplacement } from '../operations/members/roll.js';
 import { awaitTurn } from '../operations/sites/reconcile-site.js';
 import { passiveSite } from '../operations/sites/rules.js';
@@ -14,7 +14,7 @@ await main(async () => {
     console.log(`nothing to do: no server had the id ${input.node}`);
     return 0;
   }
-  await expectTried(cluster);
+  await checkAndPrepareDeploy(cluster);
   await withDepartureTools(cluster, openRollingUpdateLock(cluster.prefix), async (tools) => {
     if ((await passiveSite(cluster, tools.live.docker)) === undefined) return prepareReplacement(input, tools);
     // no Check follows for a server that goes

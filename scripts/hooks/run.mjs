@@ -10,7 +10,7 @@ import { callerVariable, isTearingDown, runsUnder, terraformOfRun } from '../lib
 const [hook = '', caller] = process.argv.slice(2);
 // `idleInTeardown` of cluster/hooks.ts
 const ofRunningCluster = ['leave', 'roll', 'pooler-roll', 'pooler-check', 'refuse-newer'];
-// These refuse a newer cluster by themselves, most through expectTried(). Archive and Sweep have no work in a deploy.
+// These refuse a newer cluster by themselves, most through checkAndPrepareDeploy(). Archive and Sweep have no work in a deploy.
 const checkingVersion = [
   'guard',
   'admit',

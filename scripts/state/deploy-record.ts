@@ -51,7 +51,7 @@ export function isDeployUnfinished(prefix: string, root = projectDirectory): boo
   return unfinished === true || firstDeploy?.finished === false;
 }
 
-/** Whether expectTried() has passed in this run of Terraform. */
+/** Whether checkAndPrepareDeploy() has passed in this run of Terraform. */
 export function hasPassedInThisRun(prefix: string): boolean {
   const { tried } = readRecord(recordPath(projectDirectory, prefix));
   const { pid, started } = ownerOfRun();

@@ -1,5 +1,5 @@
 /**
- * The rules by which a deploy is refused before any server is touched. The hooks apply them (expect-tried.ts), and so
+ * The rules by which a deploy is refused before any server is touched. The hooks apply them (prepare-deploy.ts), and so
  * does plan review. Nothing here builds an image or writes a file.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -120,7 +120,7 @@ async function sendIdentity(
 export async function applyTls(cluster: HookCluster, tools: TlsTools): Promise<TlsState | undefined> {
   const { prefix, tls, machines } = cluster;
   const { docker, report } = tools;
-  // expectTried() has asked the servers
+  // checkAndPrepareDeploy() has asked the servers
   if (tls === undefined && (readTls(prefix)?.links ?? 'off') === 'off') return undefined;
   const servers = serversOf(cluster);
   const { state: present, silent } = await copyTls(prefix, docker, { servers });

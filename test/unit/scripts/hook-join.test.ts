@@ -11,8 +11,8 @@ vi.mock('../../../scripts/state/terraform-state.js', () => ({ backUpState: vi.fn
 vi.mock('../../../scripts/access/open.js', () => ({ withLive: vi.fn() }));
 vi.mock('../../../scripts/operations/members/bootstrap.js', () => ({ bootstrap }));
 vi.mock('../../../scripts/operations/backups/backup-settings.js', () => ({ sendBackupSettings }));
-vi.mock('../../../scripts/operations/checks/expect-tried.js', () => ({
-  expectTried: () => Promise.reject(new Error('a rule refuses')),
+vi.mock('../../../scripts/operations/checks/prepare-deploy.js', () => ({
+  checkAndPrepareDeploy: () => Promise.reject(new Error('a rule refuses')),
 }));
 
 it('Join sends nothing to the servers if a rule refuses the deploy', async () => {

@@ -46,7 +46,7 @@ import { recordVersion, refuseNewerCluster } from '../shared/version.js';
 const patience = 3_600;
 
 /** @throws UserError when the build fails or a rule refuses the deploy; no server was touched */
-export async function expectTried(
+export async function checkAndPrepareDeploy(
   cluster: HookCluster,
   tools: TrialTools = { docker: openDocker(), report: openReport() },
 ): Promise<void> {
