@@ -21,7 +21,7 @@ export interface Hook {
    * @default - it runs
    */
   readonly idleInTeardown?: true;
-  /** It applies the rules of refusals.ts: `first`, before any server is touched, or `last`. @default - it does not */
+  /** It applies the rules of checks/rules.ts: `first`, before any server is touched, or `last`. @default - it does not */
   readonly rules?: 'first' | 'last';
   /**
    * What the review makes of it in a plan that changes nothing else.

@@ -4,7 +4,7 @@ import { field, type ResourceChange, type TerraformPlan } from './terraform-plan
 
 export interface PlannedHooks {
   /**
-   * When the rules of refusals.ts are applied; undefined if no hook applies them.
+   * When the rules of checks/rules.ts are applied; undefined if no hook applies them.
    * - `first`: before any server is touched
    * - `last`: by Join, after the containers
    */

@@ -144,6 +144,7 @@ function changeOf(input: ReviewInput, facts: Facts): Judgement {
   const decisive =
     findings.find(({ ending }) => ending !== undefined) ?? findings.find(({ outcome }) => outcome === 'unknown');
   const level = levelOf(changes.any, blockers, warnings);
+  const dangers = blockers.map(({ text }) => text);
   return {
     level,
     outcome: decisive?.outcome ?? 'succeeds',
@@ -155,8 +156,9 @@ function changeOf(input: ReviewInput, facts: Facts): Judgement {
       level,
       ending: endingOf(decisive, input, facts),
     }),
-    dangers: blockers.map(({ text }) => text),
-    cares: warnings.map(({ text }) => text),
+    dangers,
+    // a rule may find with Docker what a blocker finds in the plan
+    cares: warnings.map(({ text }) => text).filter((text) => !dangers.includes(text)),
     nodes: changes.nodes,
     procedure,
     backups: changes.backups && backupSentence(changes.backups),

@@ -32,7 +32,8 @@ describe('a server whose data uses its packages, libraries and limits', () => {
   afterAll(async () => (app as OwnApp | undefined)?.close());
 
   it('may be deployed as it is, and lose a package that it does not use', async () => {
-    expect(await rules({})).toEqual({ refusals: [], unchecked: [], restarts: [], warnings: [], upgrade: null });
+    const nothing = { refusals: [], unchecked: [], unanswered: [], restarts: [], warnings: [], remarks: [] };
+    expect(await rules({})).toEqual({ ...nothing, upgrade: null });
     const { refusals, unchecked } = await rules({ packages: ['postgresql-17-pgvector'], postgresRelease: '17.0' });
     expect(refusals).toEqual([]);
     expect(unchecked.join()).toContain('not built yet');

@@ -3,15 +3,19 @@ import { join } from 'node:path';
 import { hookCluster } from '../../cluster/container-definition.js';
 import { imageTag } from '../../cluster/image-tag.js';
 import { checkSettings } from '../../cluster/settings/checks.js';
-import { findRefusals } from '../../scripts/operations/checks/refusals.js';
+import { openPendingDeploy } from '../../scripts/operations/checks/pending-deploy.js';
+import { rules } from '../../scripts/operations/checks/rules.js';
+import { walkRules, type AllFindings } from '../../scripts/operations/checks/walk-rules.js';
 import { openDocker } from '../../scripts/access/docker.js';
 import type { Ended } from './shell.js';
 
 /** @param props those of a PgraftCluster, with its prefix */
-export async function rulesFor(props: object): ReturnType<typeof findRefusals> {
+export async function rulesFor(props: object): Promise<AllFindings> {
   const settings = checkSettings({ ...props }, 'the test');
   const image = imageTag(join(import.meta.dirname, '..', '..'), settings);
-  return findRefusals(hookCluster(settings, image), { docker: openDocker() });
+  const marker = async () => Promise.resolve(undefined);
+  const cluster = hookCluster(settings, image);
+  return walkRules(rules, openPendingDeploy({ cluster, docker: openDocker(), deleted: [], marker }));
 }
 
 /** The output on one line, without Terraform's border. @throws Error unless the command ended with status 1 */

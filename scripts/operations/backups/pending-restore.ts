@@ -21,17 +21,12 @@ export function requestedRestore({ prefix, restoreFrom }: HookCluster): RestoreR
 /**
  * What a deploy of `cluster` restores. The image must be built.
  *
- * @param isDue the result of closeArchivesToRestore(), if no server was touched since. @default - the volumes are read
  * @returns undefined if no restore is requested, or the cluster has data
  * @throws UserError when it is requested and cannot begin
  */
-export async function pendingRestore(
-  cluster: HookCluster,
-  docker: Docker,
-  isDue?: boolean,
-): Promise<RestoreSource | undefined> {
+export async function pendingRestore(cluster: HookCluster, docker: Docker): Promise<RestoreSource | undefined> {
   const request = requestedRestore(cluster);
-  if (request === undefined || !(isDue ?? (await isRestoreDue(cluster, docker)))) return undefined;
+  if (request === undefined || !(await isRestoreDue(cluster, docker))) return undefined;
   // imported lazily: it brings the libraries that read times
   const { findSource } = await import('./restore-source.js');
   return findSource(cluster, request, docker);
@@ -49,7 +44,7 @@ export function expectNoRestore(cluster: HookCluster): void {
 /**
  * The archive that a restore is to read gets no further write, not even that of the store's trial.
  *
- * @returns whether a restore is requested and no volume has data
+ * @returns as isRestoreDue()
  */
 export async function closeArchivesToRestore(cluster: HookCluster, docker: Docker): Promise<boolean> {
   const isDue = await isRestoreDue(cluster, docker);
@@ -57,7 +52,8 @@ export async function closeArchivesToRestore(cluster: HookCluster, docker: Docke
   return isDue;
 }
 
-async function isRestoreDue(cluster: HookCluster, docker: Docker): Promise<boolean> {
+/** Whether a restore is requested and no volume has data. @throws as findData() */
+export async function isRestoreDue(cluster: HookCluster, docker: Docker): Promise<boolean> {
   return requestedRestore(cluster) !== undefined && (await findData(cluster, docker)) === undefined;
 }
 

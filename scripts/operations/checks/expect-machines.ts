@@ -33,12 +33,20 @@ export async function expectAnswering(prefix: string, { machines, engines }: Doc
  */
 export async function expectMarkedMayGo(
   cluster: Pick<HookCluster, 'prefix' | 'shrinkBelowMajority'>,
-  { machines = [] }: Docker,
+  docker: Docker,
 ): Promise<void> {
-  if (machines.every(isActive)) return;
-  const view = await withLive(cluster, async (live) => readCluster(live, { askEntryPoint: false }));
-  const problem = view && whyMarkedMustStay(view, cluster);
+  const [problem] = await markedRefusals(cluster, docker);
   if (problem !== undefined) throw new UserError(`no server was changed: ${problem}`);
+}
+
+/** Why the servers of the machines that are marked leaving or lost cannot be removed. */
+export async function markedRefusals(
+  cluster: Pick<HookCluster, 'prefix' | 'shrinkBelowMajority'>,
+  { machines = [] }: Docker,
+): Promise<string[]> {
+  if (machines.every(isActive)) return [];
+  const view = await withLive(cluster, async (live) => readCluster(live, { askEntryPoint: false }));
+  return [(view && whyMarkedMustStay(view, cluster)) ?? []].flat();
 }
 
 /** The checks of the machines themselves. Does nothing without `hosts`. @returns the warnings @throws UserError with all refusals */

@@ -19,11 +19,12 @@ import { readIdentity, writeIdentity } from '../../access/identity.js';
 import { ifMajority, RecordsUnansweredError } from '../../access/server-records.js';
 import { UserError } from '../../lib/errors.js';
 import { describeProcess } from '../../lib/processes.mjs';
-import type { Report } from '../../lib/report.js';
 import type { MarkerVerdict } from '../../plan/marker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
-import { forgetLostCluster, requestedRestore } from '../backups/pending-restore.js';
+import { requestedRestore } from '../backups/pending-restore.js';
+import type { PendingDeploy } from './pending-deploy.js';
 import { objectsAmong, pullResources } from './stack-state.js';
+import type { RuleFindings } from './walk-rules.js';
 
 /** Read-only. @throws UnreachableError */
 export async function compareMarker(cluster: HookCluster, marker: Marker, docker: Docker): Promise<MarkerVerdict> {
@@ -60,29 +61,16 @@ async function withData(cluster: HookCluster, marker: Marker, docker: Docker): P
     : { kind: 'refused', reason: unmarkedText(cluster, marker.id) };
 }
 
-/**
- * For a hook, before it changes anything. Terraform's graph cannot hand it the marker, which follows Join, so it reads
- * the state.
- *
- * @returns false if the servers could not tell
- * @throws UserError if the deploy is refused, or the state cannot be read
- */
-export async function expectMarkedCluster(
-  cluster: HookCluster,
-  { docker, report }: { readonly docker: Docker; readonly report: Report },
-): Promise<boolean> {
-  const marker = await pullMarker(cluster);
-  if (marker === undefined) return true;
-  const verdict = await compareMarker(cluster, marker, docker);
-  if (verdict.kind === 'refused') throw new UserError(`no server was changed: ${verdict.reason}`);
+/** The rule. @throws UserError if the state cannot be read */
+export async function checkMarker(deploy: PendingDeploy): Promise<RuleFindings> {
+  const marker = await deploy.marker();
+  if (marker === undefined) return {};
+  const marked = await compareMarker(deploy.cluster, marker, deploy.docker);
+  if (marked.kind === 'refused') return { marked, refusals: [marked.reason] };
   // a deploy may be what repairs them, and Join creates no data beside a server that does not answer
-  if (verdict.kind === 'unknown') report.note(`not checked: whether the servers are this state's: ${verdict.problem}`);
-  if (verdict.kind === 'unmarked') await writeIdentity(cluster.prefix, marker.id, docker);
-  if (verdict.kind === 'empty') {
-    report.note(`no server has data, and beginEmpty is new: cluster ${cluster.prefix} begins with an empty database`);
-    forgetLostCluster(cluster.prefix);
-  }
-  return verdict.kind !== 'unknown';
+  if (marked.kind === 'unknown')
+    return { marked, unchecked: [`Whether the servers are this state's: ${marked.problem}.`] };
+  return { marked };
 }
 
 /** For Join, once it has restored the cluster or begun it empty. Identity runs again only if a volume is new. */
@@ -107,8 +95,12 @@ export async function refuseOtherCluster(cluster: HookCluster, docker: Docker): 
 
 const storedPart = z.object({ id: z.string(), input: z.object({ value: markerInput }) });
 
-/** Undefined if the cluster has not formed, or a release has deployed it last. */
-async function pullMarker({ prefix, beginEmpty }: HookCluster): Promise<Marker | undefined> {
+/**
+ * For a hook. Terraform's graph cannot hand it the marker, which follows Join, so it reads the state.
+ *
+ * @returns undefined if the cluster has not formed, or a release has deployed it last
+ */
+export async function pullMarker({ prefix, beginEmpty }: HookCluster): Promise<Marker | undefined> {
   const directory = process.env[hookDirectoryVariable];
   if (directory === undefined) return undefined;
   const fix = 'only the state tells whether the servers are its own; run this again when it can be read';

@@ -3,27 +3,23 @@ import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
 import { companionTag } from '../../../cluster/image-tag.js';
-import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { exportersOf } from '../../../cluster/topology.js';
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { findObstacles } from '../../preflight/guards.js';
 import { programDirectory } from '../../lib/paths.js';
 import type { ClusterChanges } from '../../plan/changes.js';
-import type { MarkerVerdict } from '../../plan/marker.js';
-import type { PlannedRestore, Situation } from '../../plan/situation.js';
-import type { PlannedUpgrade } from '../../plan/upgrade.js';
+import type { Situation } from '../../plan/situation.js';
 import type { TerraformPlan } from '../../plan/terraform-plan.js';
-import { openDocker, type Docker } from '../../access/docker.js';
-import { EmptyMembersError, findData } from '../backups/find-data.js';
-import { compareMarker } from './marker-check.js';
-import { findServerObstacles, type Restart } from './obstacles.js';
-import { requestedRestore } from '../backups/pending-restore.js';
+import { openDocker } from '../../access/docker.js';
+import { restoreOf } from './first-data-checks.js';
+import { findServerObstacles } from './obstacles.js';
+import { openPendingDeploy, type PendingDeploy } from './pending-deploy.js';
 import { findPoolerRefusals } from './pooler-refusals.js';
-import { findRefusals } from './refusals.js';
-import { findSource, sourceText, staleWarning } from '../backups/restore-source.js';
+import { rules } from './rules.js';
+import { hasNewBucket } from './trial.js';
+import { allOf, uncheckedSentence, walkRules, type AllFindings, type RuleFindings } from './walk-rules.js';
 import { hasImage } from '../../access/engines.js';
-import { UnreachableError } from '../../access/docker-errors.js';
 
 export interface Checked {
   readonly plan: TerraformPlan;
@@ -37,46 +33,35 @@ export interface Checked {
   readonly withDocker: boolean;
 }
 
-export interface Checks {
+export interface Checks extends Omit<AllFindings, 'unanswered'> {
   readonly obstacles: readonly string[];
-  readonly refusals: readonly string[];
-  readonly unchecked: readonly string[];
-  readonly restarts: readonly Restart[];
-  /** @default - no consumer loses a slot or a connection */
-  readonly warnings?: readonly string[] | undefined;
   /** A refusal comes before the poolers are replaced. @default false */
   readonly keepsPoolers?: boolean;
-  /** See ReviewInput. */
-  readonly upgrade?: PlannedUpgrade | null | undefined;
-  /** @default - no restore is requested */
-  readonly restore?: PlannedRestore;
-  /** @default - the state has no marker, or no hook compares it */
-  readonly marked?: MarkerVerdict;
 }
 
-const nothing: Checks = { obstacles: [], refusals: [], unchecked: [], restarts: [] };
+const takesDocker = 'that takes Docker';
 
 export async function checkPlan(checked: Checked): Promise<Checks> {
-  const { changes, cluster, withDocker } = checked;
-  if (!changes.any || changes.declared.length === 0 || changes.loss !== undefined) return nothing;
-  const isLost = (id: number) => cluster?.machines?.some((one) => one.id === id && one.state === 'lost') === true;
-  // the code alone tells that no server is left
-  const request = changes.deployed.length > 0 && changes.deployed.every(isLost) ? cluster?.restoreFrom : undefined;
-  const unchecked = (why: string) => ({
-    ...nothing,
-    ...(request !== undefined && { restore: restoreOf(request) }),
-    unchecked: [
-      `Whether the deploy accepts the settings, the packages, the ports and the machine: ${why}.`,
-      ...(cluster?.restoreFrom === undefined ? [] : ['Whether restoreFrom acts: it does if no volume has data.']),
-    ],
-  });
-  if (!withDocker) return unchecked(`that takes Docker${cluster?.machines === undefined ? '' : ' on every machine'}`);
-  if (cluster === undefined) return unchecked('the plan was made with another version of pgraft-cluster, or from HCL');
+  const { changes, cluster, deleted, withDocker } = checked;
+  if (!changes.any || changes.declared.length === 0 || changes.loss !== undefined) return checksOf([]);
+  if (cluster === undefined) {
+    const why = withDocker ? 'the plan was made with another version of pgraft-cluster, or from HCL' : takesDocker;
+    const general = rules.filter(({ concerns }) => concerns === undefined);
+    return checksOf([{ unchecked: [uncheckedSentence(general, why)] }]);
+  }
+  const marker = async () => Promise.resolve(changes.marker);
+  const deploy = openPendingDeploy({ cluster, docker: openDocker(), deleted, marker });
+  if (!withDocker)
+    return checkFromState(
+      deploy,
+      changes,
+      `${takesDocker}${cluster.machines === undefined ? '' : ' on every machine'}`,
+    );
   try {
-    return await applyRules(cluster, checked);
+    return await checkWithDocker(deploy, checked);
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
-    return unchecked(error.message);
+    return checkFromState(deploy, changes, error.message);
   }
 }
 
@@ -95,23 +80,64 @@ export async function findDrift(cluster: HookCluster, situation: Situation): Pro
   ];
 }
 
-async function applyRules(cluster: HookCluster, { plan, changes, standalone, deleted }: Checked): Promise<Checks> {
-  const docker = openDocker();
-  const marker = changes.hooks.rules === undefined ? undefined : changes.marker;
-  const marked = marker && (await compareMarker(cluster, marker, docker));
-  // the other rules would judge servers that are not the state's
-  if (marked?.kind === 'refused') return { ...nothing, marked };
-  const unidentified = marked?.kind === 'unknown' ? [`Whether the servers are this state's: ${marked.problem}.`] : [];
+/** @param why Docker is not asked */
+async function checkFromState(deploy: PendingDeploy, changes: ClusterChanges, why: string): Promise<Checks> {
+  const { machines = [], restoreFrom } = deploy.cluster;
+  const due = rules.filter(({ needs }) => changes.hooks.rules !== undefined || needs.length > 0);
+  const found = await walkRules(due, deploy, why);
+  if (restoreFrom === undefined) return checksOf([found]);
+  const isLost = (id: number) => machines.some((one) => one.id === id && one.state === 'lost');
+  return checksOf([
+    found,
+    { unchecked: ['Whether restoreFrom acts: it does if no volume has data.'] },
+    // the code alone tells that no server is left
+    changes.deployed.length > 0 && changes.deployed.every(isLost) ? { restore: restoreOf(restoreFrom) } : {},
+  ]);
+}
+
+async function checkWithDocker(deploy: PendingDeploy, { plan, changes, standalone }: Checked): Promise<Checks> {
+  const { cluster, docker, deleted } = deploy;
+  const areApplied = changes.hooks.rules !== undefined;
+  // restoreFrom may be the whole edit, and the review says what it does
+  const ruled = await walkRules(areApplied ? rules : rules.filter(({ name }) => name === 'restore'), deploy);
+  // the marker's blocker has the refusal, and the other hooks would judge servers that are not the state's
+  if (ruled.marked?.kind === 'refused') return checksOf([{ marked: ruled.marked }]);
   const guards = (plan.resources.get(hookAddress('guard'))?.action ?? 'none') !== 'none';
   // in a user's stack only the guard minds objects that the state lacks
   const sweepComes = isFirstDeployUnfinished(cluster.prefix) || !(standalone || guards);
-  // first, because it binds the ports, and so do the rules
   const obstacles =
     guards || createsContainers(plan) ? await findObstacles(cluster, docker, { sweepComes, deleted }) : [];
-  const ruled = changes.hooks.rules === undefined ? nothing : await findRefusals(cluster, { docker, deleted });
   const checksPoolers = plan.resources.get(hookAddress('pooler-resume'))?.action === 'replace';
   const ofPoolers = checksPoolers ? await findPoolerRefusals(cluster, docker) : [];
-  const refusals = [...new Set([...ruled.refusals, ...ofPoolers])];
+  const untried = areApplied && ruled.refusals.length === 0 ? await untriedByReview(deploy) : {};
+  const checks = checksOf([ruled, { refusals: ofPoolers }, untried, { unchecked: await unbuiltCompanions(deploy) }]);
+  return {
+    ...checks,
+    obstacles: obstacles.filter((obstacle) => !checks.refusals.includes(obstacle)),
+    ...(ofPoolers.length > 0 && { keepsPoolers: true }),
+  };
+}
+
+/** A review goes on where a hook stops for lack of an answer. */
+function checksOf(found: readonly RuleFindings[]): Checks {
+  const { unanswered, unchecked, remarks, ...rest } = allOf(found);
+  const sentences = (texts: readonly string[]) => texts.map((text) => `${text}.`);
+  return { ...rest, obstacles: [], unchecked: [...unchecked, ...sentences(unanswered)], remarks: sentences(remarks) };
+}
+
+/** The hooks' trials that write to the store, or take the servers' ports. */
+async function untriedByReview({ cluster, docker, ends, isTrialDue }: PendingDeploy): Promise<RuleFindings> {
+  if (!(await isTrialDue())) return {};
+  const store = 'Whether the backup store can be written to: only the deploy tries that.';
+  // the rule of the machines has found no port blocked
+  const ports = "Only the deploy tries the new machines' ports with something listening on them";
+  return {
+    unchecked: (await hasNewBucket(cluster, docker)) ? [store] : [],
+    remarks: (await ends()).some(({ isNew }) => isNew) ? [ports] : [],
+  };
+}
+
+async function unbuiltCompanions({ cluster, docker }: PendingDeploy): Promise<string[]> {
   const unbuilt: string[] = [];
   for (const companion of ['pooler', 'exporter'] as const) {
     const isNeeded = (companion === 'pooler' ? (cluster.poolers ?? []) : exportersOf(cluster)).length > 0;
@@ -119,47 +145,7 @@ async function applyRules(cluster: HookCluster, { plan, changes, standalone, del
       unbuilt.push(`Whether the image of the ${companion} builds: it is not built yet.`);
     }
   }
-  const { restore, ...ofRestore } = await checkRestore(cluster, docker);
-  return {
-    obstacles: obstacles.filter((obstacle) => !refusals.includes(obstacle)),
-    ...(ofPoolers.length > 0 && { keepsPoolers: true }),
-    refusals: [...refusals, ...(ofRestore.refusals ?? [])],
-    unchecked: [...unidentified, ...ruled.unchecked, ...unbuilt, ...(ofRestore.unchecked ?? [])],
-    restarts: ruled.restarts,
-    warnings: ruled.warnings,
-    upgrade: ruled.upgrade,
-    ...(restore !== undefined && { restore }),
-    ...(marked !== undefined && { marked }),
-  };
-}
-
-async function checkRestore(cluster: HookCluster, docker: Docker): Promise<Partial<Checks>> {
-  const request = requestedRestore(cluster);
-  if (request === undefined) return {};
-  try {
-    if ((await findData(cluster, docker)) !== undefined) return { restore: { acts: false } };
-  } catch (error) {
-    if (!(error instanceof EmptyMembersError)) throw error;
-    return { refusals: [error.message] };
-  }
-  const asRequested = restoreOf(request);
-  if (!(await hasImage(cluster.server.image, docker)))
-    return {
-      restore: asRequested,
-      unchecked: ['Whether the backup store has that backup: the image is not built yet.'],
-    };
-  try {
-    const source = await findSource(cluster, request, docker);
-    return { restore: { acts: true, source: sourceText(source), warning: staleWarning(cluster, source) } };
-  } catch (error) {
-    if (!(error instanceof UserError) || error instanceof UnreachableError) throw error;
-    return { restore: asRequested, refusals: [error.message] };
-  }
-}
-
-/** Before the store is read. */
-function restoreOf({ to }: RestoreRequest): PlannedRestore {
-  return { acts: true, source: `its backups, up to ${to}` };
+  return unbuilt;
 }
 
 function createsContainers({ resources }: TerraformPlan): boolean {

@@ -83,7 +83,7 @@ export async function planReview(settings: ClusterSettings): Promise<{ review: R
   if (!found.changes.any && hasDocker(situation)) remarks.push(...(await findDrift(cluster, situation)));
   const unrefreshed = whyUnrefreshed(situation, isBlind);
   return {
-    review: review({ ...found, shrinkBelowMajority, others, remarks, unrefreshed }),
+    review: review({ ...found, shrinkBelowMajority, others, remarks: [...remarks, ...found.remarks], unrefreshed }),
     raw: withoutCredentials(text),
   };
 }
@@ -157,7 +157,6 @@ async function reviewOf(
     upstream,
     unrefreshed,
     others: [],
-    remarks: [],
   });
 }
 

@@ -1,5 +1,5 @@
 /**
- * Builds the image and applies the rules of refusals.ts, once in each run of Terraform, before any server is touched.
+ * Applies the rules of rules.ts and acts between them, once in each run of Terraform, before any server is touched.
  *
  * Terraform cannot express this order: it destroys dependent servers before it changes a resource (decision 0002). So
  * every hook that precedes a change to a server calls this. The first caller does the work, and the others wait.
@@ -11,41 +11,38 @@ import { exportersOf } from '../../../cluster/topology.js';
 import { changeRecord, recordMachines } from '../../state/deploy-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { openReport } from '../../lib/report.js';
+import { openReport, type Report } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { withStepLock } from '../../lib/step-lock.js';
 import { openDocker } from '../../access/docker.js';
+import { writeIdentity } from '../../access/identity.js';
 import { refreshSecrets } from '../../access/recover-secrets.js';
 import { spreadServerRecords } from '../../access/server-records.js';
 import { copyTls } from '../../access/server-tls.js';
 import { serverVolumes } from '../../access/server-volumes.js';
-import { isPassive, readSiteIfKnown } from '../../access/site.js';
-import { pendingSource, siteRefusal } from '../sites/rules.js';
-import { tryTls } from '../tls/users-certificate.js';
 import { buildCompanionImage, buildImage } from '../machines/build-image.js';
 import { trialTitle } from '../shared/step-titles.js';
-import { expectMarkedMayGo } from './expect-machines.js';
-import { merged, type Findings } from '../../preflight/findings.js';
-import { expectMarkedCluster } from './marker-check.js';
+import { checkMarker, pullMarker } from './marker-check.js';
+import { openPendingDeploy, type PendingDeploy } from './pending-deploy.js';
 import { holdUnprotected } from '../protection/protect.js';
-import { closeArchivesToRestore, forgetLostCluster, pendingRestore } from '../backups/pending-restore.js';
-import { checkData, checkHost, hasPassedTrial } from './refusals.js';
-import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
-import { hasNewerImage } from '../../access/data-versions.js';
-import { withLive } from '../../access/open.js';
-import { expectUpgradable, findVersionChange } from '../upgrade/check.js';
+import { closeArchivesToRestore, forgetLostCluster } from '../backups/pending-restore.js';
+import { rules, type RuleName } from './rules.js';
+import { repairLogins, tryStore, type TrialTools } from './trial.js';
 import { settleUpgrade } from '../upgrade/settle.js';
-import { hasImage } from '../../access/engines.js';
 import { recordGivenUp } from '../machines/leftovers.js';
 import { holdMachinesForRun } from '../machines/lock.js';
-import { checkMachines } from '../machines/preflight.js';
-import { endsOf, tryPorts } from '../machines/try-ports.js';
+import { tryPorts } from '../machines/try-ports.js';
 import { recordVersion, refuseNewerCluster } from '../shared/version.js';
+import { allOf, walkRules, type Rule, type RuleFindings } from './walk-rules.js';
 
 /** Seconds to wait for the first caller to build and try the image. */
 const patience = 3_600;
 
-/** @throws UserError when the build fails or a rule refuses the deploy; no server was touched */
+/**
+ * Takes the lock on the machines, settles an interrupted upgrade, builds the images, and records this version.
+ *
+ * @throws UserError when the build fails or a rule refuses the deploy; no server was touched
+ */
 export async function checkAndPrepareDeploy(
   cluster: HookCluster,
   tools: TrialTools = { docker: openDocker(), report: openReport() },
@@ -65,7 +62,7 @@ export async function checkAndPrepareDeploy(
       // not noted in the record, which a newer version may have written
       await refuseNewerCluster(prefix, tools.docker);
       try {
-        await applyRules(cluster, tools);
+        await actBetweenRules(cluster, tools);
         recordMachines(cluster);
         changeRecord(prefix, { tried: { settings, run } });
       } catch (error) {
@@ -77,74 +74,84 @@ export async function checkAndPrepareDeploy(
   );
 }
 
-async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void> {
+async function actBetweenRules(cluster: HookCluster, tools: TrialTools): Promise<void> {
   const { docker, report } = tools;
-  const expectNone = ({ refusals, unanswered, unchecked }: Findings) => {
-    const reasons = [...refusals, ...unanswered.map((problem) => `${problem}; deploy again`)];
-    if (reasons.length > 0) throw new UserError(`no server was changed: ${reasons.join('\n       ')}`);
-    for (const sentence of unchecked) report.note(`not checked: ${sentence}`);
+  const { prefix } = cluster;
+  let deploy = openPendingDeploy({ cluster, ...tools, deleted: [], marker: async () => pullMarker(cluster) });
+  const waiting = [...rules];
+  /** Applies the rules that have not been applied, up to `last` or else to the end. */
+  const pass = async (last?: RuleName) => {
+    const count = last === undefined ? waiting.length : waiting.findIndex(({ name }) => name === last) + 1;
+    const found: RuleFindings[] = [];
+    for (const rule of waiting.splice(0, count)) found.push(enforce(await walkRules([rule], deploy), report, rule));
+    return allOf(found);
   };
-  const { remarks = [], ...ofMachines } = await checkMachines(cluster, docker);
-  expectNone(ofMachines);
-  for (const remark of remarks) report.note(`warning: ${remark}`);
+
+  await pass('machines');
   await holdMachinesForRun(cluster, docker);
-  const isIdentified = await expectMarkedCluster(cluster, tools);
-  await expectMarkedMayGo(cluster, docker);
+  const ofMarker = await pass('marker');
+  await followMarker(ofMarker, deploy, report);
+  await pass('leaving');
   // an unfinished first deploy has no data, and stays free to be destroyed
-  const { firstDeploy } = readRecord(recordPath(projectDirectory, cluster.prefix));
+  const { firstDeploy } = readRecord(recordPath(projectDirectory, prefix));
   if (firstDeploy?.finished !== false) await holdUnprotected(cluster, tools);
-  const objects = await docker.objects(cluster.prefix);
-  await settleUpgrade(cluster.prefix, objects, tools);
-  const change = await findVersionChange(cluster, objects, docker);
-  expectNone(merged(change));
-  expectNone(await checkHost(cluster, objects, tools));
-  const ends = endsOf(cluster, objects, docker);
+  const objects = await deploy.objects();
+  await settleUpgrade(prefix, objects, tools);
+  await pass('host');
+  const ends = await deploy.ends();
   recordGivenUp(cluster, ends);
-  const hasNewMachines = ends.some(({ isNew }) => isNew);
-  let isRestoreDue: boolean | undefined;
-  if (hasNewMachines || !hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, docker))) {
+  if (await deploy.isTrialDue()) {
     await buildImage(cluster.server, tools);
+    deploy = { ...deploy, isBuilt: async () => Promise.resolve(true) };
     // a new machine can take part in the lock, and listen, only with the image
     await holdMachinesForRun(cluster, docker);
     // and a volume without a server can be read only with an image
-    if (!isIdentified) await expectMarkedCluster(cluster, tools);
-    if (hasNewMachines) {
+    if (ofMarker.marked?.kind === 'unknown')
+      await followMarker(enforce(await checkMarker(deploy), report), deploy, report);
+    if (ends.some(({ isNew }) => isNew))
       await report.step("the machines reach each other's ports", async () => {
-        expectNone(await tryPorts(cluster, ends));
+        enforce(await tryPorts(cluster, ends), report);
       });
-    }
-    isRestoreDue = await closeArchivesToRestore(cluster, docker);
+    const isRestoreDue = await closeArchivesToRestore(cluster, docker);
+    deploy = { ...deploy, isRestoreDue: async () => Promise.resolve(isRestoreDue) };
     // the quickest trial comes first
-    expectNone(await tryStore(cluster, tools));
+    enforce(await tryStore(cluster, tools), report);
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
-    if (cluster.poolers !== undefined) await buildCompanionImage(cluster.prefix, 'pooler', tools);
-    if (exportersOf(cluster).length > 0) await buildCompanionImage(cluster.prefix, 'exporter', tools);
-    await report.step(trialTitle, async () => {
-      expectNone(await trySettings(cluster, tools));
-    });
+    if (cluster.poolers !== undefined) await buildCompanionImage(prefix, 'pooler', tools);
+    if (exportersOf(cluster).length > 0) await buildCompanionImage(prefix, 'exporter', tools);
+    await report.step(trialTitle, async () => pass('settings'));
     await repairLogins(cluster, tools);
   }
-  const site = await readSiteIfKnown(cluster.prefix, docker);
-  expectNone(merged({ refusals: [siteRefusal(cluster, site) ?? []].flat() }));
+  await pass('site');
   // the hooks that follow need them, and would fail half-way
-  await refreshSecrets(docker, cluster.prefix, cluster.server.image);
-  await copyTls(cluster.prefix, docker);
-  expectNone(await tryTls(cluster, tools));
-  // last, and never taken from an earlier deploy: the data changes, also during a build
-  const ofData = await checkData(cluster, await docker.objects(cluster.prefix), true, tools);
-  expectNone(ofData);
-  for (const warning of ofData.warnings) report.note(`warning: ${warning}`);
-  // once the roll has begun, it may be what makes the cluster healthy; Join applies these rules again
-  if (change.upgrades && !hasNewerImage(objects) && !isPassive(site))
-    await withLive(cluster, async (live) => expectUpgradable(cluster, live, report)).catch((error: unknown) => {
-      throw error instanceof UserError ? new UserError(`no server was changed: ${error.message}`) : error;
-    });
-  await pendingSource(cluster, site, docker);
+  await refreshSecrets(docker, prefix, cluster.server.image);
+  await copyTls(prefix, docker);
+  const { restore } = await pass();
   // the hooks that follow would wait for the lost cluster's leader
-  if ((await pendingRestore(cluster, docker, isRestoreDue)) !== undefined) forgetLostCluster(cluster.prefix);
+  if (restore?.acts === true) forgetLostCluster(prefix);
   // after all rules, so that a refused deploy does not lock the former version out
   await recordVersion(cluster, tools);
   // the servers that leave may be the only ones with the newest copies
-  if (serverVolumes(cluster.prefix, objects).some(({ id }) => !(id in cluster.definitions)))
-    await spreadServerRecords(cluster.prefix, docker);
+  if (serverVolumes(prefix, objects).some(({ id }) => !(id in cluster.definitions)))
+    await spreadServerRecords(prefix, docker);
+}
+
+/** Stops the deploy at a refusal, and at a check without an answer. Notes the rest. */
+function enforce(found: RuleFindings, report: Report, { isBare = false }: Pick<Rule, 'isBare'> = {}): RuleFindings {
+  const { refusals, unanswered, unchecked, warnings, remarks } = allOf([found]);
+  const reasons = [...refusals, ...unanswered.map((problem) => `${problem}; deploy again`)];
+  if (reasons.length > 0) throw new UserError(`${isBare ? '' : 'no server was changed: '}${reasons.join('\n       ')}`);
+  for (const sentence of unchecked) report.note(`not checked: ${sentence}`);
+  for (const sentence of [...warnings, ...remarks]) report.note(`warning: ${sentence}`);
+  return found;
+}
+
+/** Gives the marker's id to servers that lack it, or forgets the cluster that an empty one replaces. */
+async function followMarker({ marked }: RuleFindings, deploy: PendingDeploy, report: Report): Promise<void> {
+  const { prefix } = deploy.cluster;
+  const marker = await deploy.marker();
+  if (marker !== undefined && marked?.kind === 'unmarked') await writeIdentity(prefix, marker.id, deploy.docker);
+  if (marked?.kind !== 'empty') return;
+  report.note(`no server has data, and beginEmpty is new: cluster ${prefix} begins with an empty database`);
+  forgetLostCluster(prefix);
 }

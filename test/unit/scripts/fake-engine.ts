@@ -3,13 +3,13 @@ import type { ChildProcess } from 'node:child_process';
 import { EventEmitter } from 'node:events';
 import { Socket } from 'node:net';
 import { PassThrough, Writable } from 'node:stream';
-import { clusterLabel, definitionLabel, nodeLabel } from '../../../cluster/topology.js';
+import { clusterLabel, definitionLabel, hostPorts, nodeLabel } from '../../../cluster/topology.js';
 import { reportVariable } from '../../../cluster/report-replicas.js';
 import { holderLabels } from '../../../scripts/access/protection.js';
 import type { Transport } from '../../../scripts/access/transport.js';
 import { messageOf } from '../../../scripts/lib/errors.js';
 import type { Ended } from '../../../scripts/lib/shell.js';
-import { archiveIn, Failure, type FakeServer } from './fake-site.js';
+import { archiveIn, Failure, type FakeServer, type FakeSite } from './fake-site.js';
 import { execute, infoOf, packages, passwords } from './fake-site-node.js';
 import { decideUpgrade, takeStep } from './fake-site-upgrade.js';
 import type { FakeWorld } from './fake-world.js';
@@ -87,7 +87,10 @@ function docker(world: FakeWorld, args: readonly string[], input: string): strin
       world.change(server, `docker ${verb}`, () => (server.condition = verb === 'start' ? 'running' : 'stopped'));
     return '';
   }
-  if (verb === 'version' || verb === 'image' || verb === 'volume') return '';
+  if (verb === 'version' || verb === 'image' || verb === 'volume' || verb === 'network' || verb === 'tag') return '';
+  if (verb === 'info') return JSON.stringify({ MemTotal: 2 ** 34, DockerRootDir: '/var/lib/docker', Name: 'played' });
+  // so that no port of this machine is tried
+  if (verb === 'ps' && after('--format').includes('{{.Ports}}')) return world.sites.map(publisher).join('\n');
   if (verb === 'ps' && !after('--filter').includes(holderLabels.prefix)) return '';
   if (verb === 'ps') return [...world.holders].map(([name, volume]) => `${name}\trunning\t\t${volume}\t`).join('\n');
   if (verb === 'rm') {
@@ -100,11 +103,18 @@ function docker(world: FakeWorld, args: readonly string[], input: string): strin
     return '';
   }
   if (args.includes('rehearse')) return world.rehearse();
+  if (args.includes('try-settings') || args.includes('try-backups')) return '';
   if (!args.includes('--volume')) return packages;
   const server = world.server(after('--volume').split(':')[0]);
   const program = args.includes('--entrypoint') ? after('--entrypoint') : 'pgraft-node';
   const command = args.slice(args.findIndex((arg) => arg.startsWith('postgres-pgraft:')) + 1);
   return server.condition === 'silent' ? silence : execute(world, server, [program, ...command], input);
+}
+
+/** One row stands for all containers of the cluster. */
+function publisher({ prefix, cluster }: FakeSite): string {
+  const ports = hostPorts(cluster).map(({ port }) => `127.0.0.1:${port}->${port}/tcp`);
+  return [`${prefix}-primary`, prefix, ports.join(', ')].join('\t');
 }
 
 function childOf(stdin: Writable, kill: () => void) {

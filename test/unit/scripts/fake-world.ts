@@ -58,7 +58,7 @@ export class FakeWorld {
   /** After a forced promotion, both sites may. */
   allowsTwoWriters = false;
   readonly #home = mkdtempSync(join(tmpdir(), 'pgraft-world-'));
-  readonly #sites: FakeSite[] = [];
+  readonly sites: FakeSite[] = [];
   readonly #traps = new Set<{ readonly pattern: RegExp; readonly action: () => void }>();
   readonly #commands: Promise<unknown>[] = [];
   #isKilled = false;
@@ -111,21 +111,21 @@ export class FakeWorld {
   }
 
   #add(prefix: string, context: Context): FakeSite {
-    const site = new FakeSite(prefix, { postgresPort: 5432 + 100 * this.#sites.length, ...context });
-    this.#sites.push(site);
+    const site = new FakeSite(prefix, { postgresPort: 5432 + 100 * this.sites.length, ...context });
+    this.sites.push(site);
     site.store(declarationRecord, { version: programVersion(), ...lastingPart(site.declaration) });
     for (const { files } of site.servers) files.set(versionFile, programVersion());
     return site;
   }
 
   site(prefix: string): FakeSite {
-    return this.#sites.find((one) => one.prefix === prefix) ?? this.#lacks(`cluster ${prefix}`);
+    return this.sites.find((one) => one.prefix === prefix) ?? this.#lacks(`cluster ${prefix}`);
   }
 
   /** @param name of its container or its volume, or its port */
   server(name: string | number | undefined): FakeServer {
     const isNamed = ({ node }: FakeServer) => [node.container, node.volume, node.postgresPort].includes(name ?? '');
-    return this.#sites.flatMap(({ servers }) => servers).find(isNamed) ?? this.#lacks(`server ${name ?? ''}`);
+    return this.sites.flatMap(({ servers }) => servers).find(isNamed) ?? this.#lacks(`server ${name ?? ''}`);
   }
 
   archive(name: string | undefined): FakeArchive {
@@ -247,8 +247,8 @@ export class FakeWorld {
   /** Lets a second pass. */
   advance(): void {
     vi.setSystemTime(Date.now() + 1_000);
-    for (const site of this.#sites) site.advance();
-    const writers = this.#sites.filter(({ primary }) => primary !== undefined);
+    for (const site of this.sites) site.advance();
+    const writers = this.sites.filter(({ primary }) => primary !== undefined);
     if (writers.length > 1 && !this.allowsTwoWriters) this.breaches.push('two sites accept writes');
   }
 

@@ -1,0 +1,49 @@
+/** The rules that depend on a cluster's data, and so can change between two deploys of the same code. Read-only. */
+import { hasNewerImage } from '../../access/data-versions.js';
+import { withLive } from '../../access/open.js';
+import { UserError } from '../../lib/errors.js';
+import { merged } from '../../preflight/findings.js';
+import { expectUpgradable, previewUpgrade, type VersionChange } from '../upgrade/check.js';
+import { findLostDependencies } from './lost-dependencies.js';
+import { findServerObstacles } from './obstacles.js';
+import type { PendingDeploy } from './pending-deploy.js';
+import type { RuleFindings } from './walk-rules.js';
+import { checkWorkerRoom } from './worker-room.js';
+
+const settled: Partial<Record<VersionChange['decision'], string>> = {
+  finish: 'An upgrade of PostgreSQL was interrupted after its point of no return. The deploy finishes it.',
+  undo: 'An upgrade of PostgreSQL was interrupted before its point of no return. The deploy undoes it first.',
+};
+
+export async function checkPostgresVersion({ versionChange }: PendingDeploy): Promise<RuleFindings> {
+  const { refusals, decision } = await versionChange();
+  // checkUpgrade() tells of one that can begin
+  return { refusals, warnings: refusals.length > 0 ? [] : [settled[decision] ?? []].flat(), upgrade: null };
+}
+
+export async function checkData(deploy: PendingDeploy): Promise<RuleFindings> {
+  const { cluster, docker } = deploy;
+  // listed again: a build may have taken minutes
+  const [{ containers, volumes }, isBuilt] = await Promise.all([docker.objects(cluster.prefix), deploy.isBuilt()]);
+  const { answering, facts, restarts, warnings, ...obstacles } = await findServerObstacles(containers, cluster, docker);
+  const staying = containers.filter(({ node }) => cluster.definitions[node] !== undefined);
+  const lost = await findLostDependencies(cluster.server, { containers: staying, answering, isBuilt }, deploy);
+  const room = await checkWorkerRoom(cluster, { containers: staying, volumes, facts, isBuilt }, docker);
+  return { ...merged(obstacles, lost, room), restarts, warnings: warnings.concat(room.warnings ?? []) };
+}
+
+export async function checkUpgrade(deploy: PendingDeploy): Promise<RuleFindings> {
+  const { cluster, report } = deploy;
+  if (!(await deploy.versionChange()).upgrades) return {};
+  const objects = await deploy.objects();
+  if (report === undefined) return previewUpgrade(cluster, { objects, isBuilt: await deploy.isBuilt() });
+  // once the roll has begun, it may be what makes the cluster healthy; Join applies these rules again
+  if (hasNewerImage(objects)) return {};
+  try {
+    await withLive(cluster, async (live) => expectUpgradable(cluster, live, report));
+    return {};
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    return { refusals: [error.message] };
+  }
+}

@@ -1,0 +1,46 @@
+/** The rules for a cluster that begins with the data of an archive: a standby cluster, or a restored one. Read-only. */
+import type { RestoreRequest } from '../../../cluster/settings/restore.js';
+import { UnreachableError } from '../../access/docker-errors.js';
+import { isRefusal } from '../../lib/errors.js';
+import type { PlannedRestore } from '../../plan/situation.js';
+import { EmptyMembersError } from '../backups/find-data.js';
+import { requestedRestore } from '../backups/pending-restore.js';
+import { pendingSource } from '../sites/rules.js';
+import type { PendingDeploy } from './pending-deploy.js';
+import type { RuleFindings } from './walk-rules.js';
+
+export async function checkSource({ cluster, site, docker }: PendingDeploy): Promise<RuleFindings> {
+  return pendingSource(cluster, await site(), docker).then(() => ({}), asRefusal);
+}
+
+export async function checkRestore({ cluster, docker, isRestoreDue, isBuilt }: PendingDeploy): Promise<RuleFindings> {
+  const request = requestedRestore(cluster);
+  if (request === undefined) return {};
+  try {
+    if (!(await isRestoreDue())) return { restore: { acts: false } };
+  } catch (error) {
+    if (!(error instanceof EmptyMembersError)) throw error;
+    return { refusals: [error.message] };
+  }
+  const restore = restoreOf(request);
+  if (!(await isBuilt()))
+    return { restore, unchecked: ['Whether the backup store has that backup: the image is not built yet.'] };
+  // imported lazily: it brings the libraries that read times
+  const { findSource, sourceText, staleWarning } = await import('../backups/restore-source.js');
+  try {
+    const source = await findSource(cluster, request, docker);
+    return { restore: { acts: true, source: sourceText(source), warning: staleWarning(cluster, source) } };
+  } catch (error) {
+    return { restore, ...asRefusal(error) };
+  }
+}
+
+/** Before the store is read. */
+export function restoreOf({ to }: RestoreRequest): PlannedRestore {
+  return { acts: true, source: `its backups, up to ${to}` };
+}
+
+function asRefusal(error: unknown): RuleFindings {
+  if (!isRefusal(error) || error instanceof UnreachableError) throw error;
+  return { refusals: [error.message] };
+}

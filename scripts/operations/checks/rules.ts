@@ -1,0 +1,87 @@
+/**
+ * The rules by which a deploy is refused before any server is touched, in order. The hooks apply them
+ * (prepare-deploy.ts), and so does plan review, also from the state alone (plan-checks.ts).
+ */
+import { isActive } from '../../../cluster/hosts.js';
+import { requestedRestore } from '../backups/pending-restore.js';
+import { checkMachines } from '../machines/preflight.js';
+import { siteRefusal } from '../sites/rules.js';
+import { tryTls } from '../tls/users-certificate.js';
+import { checkData, checkPostgresVersion, checkUpgrade } from './data-checks.js';
+import { markedRefusals } from './expect-machines.js';
+import { checkRestore, checkSource } from './first-data-checks.js';
+import { checkHost } from './host-check.js';
+import { checkMarker } from './marker-check.js';
+import { trySettings } from './trial.js';
+import type { Rule } from './walk-rules.js';
+
+const table = [
+  {
+    name: 'machines',
+    about: 'the machines',
+    concerns: ({ machines }) => machines !== undefined,
+    needs: ['docker'],
+    gives: 'machines',
+    check: async ({ cluster, docker }) => checkMachines(cluster, docker),
+  },
+  { name: 'marker', about: "the servers' identity", needs: ['docker'], gives: 'servers', check: checkMarker },
+  {
+    name: 'leaving',
+    about: 'the removal of machines',
+    concerns: ({ machines = [] }) => !machines.every(isActive),
+    needs: ['machines', 'servers'],
+    check: async ({ cluster, docker }) => ({ refusals: await markedRefusals(cluster, docker) }),
+  },
+  {
+    name: 'postgres version',
+    about: 'the version of PostgreSQL',
+    needs: ['machines', 'servers'],
+    gives: 'data',
+    check: checkPostgresVersion,
+  },
+  { name: 'host', about: 'the ports, the memory, the disk', needs: ['data'], check: checkHost },
+  {
+    name: 'settings',
+    about: 'the settings',
+    needs: ['data', 'image'],
+    withoutImage: 'Whether the image builds, and PostgreSQL starts in it with these settings: it is not built yet.',
+    check: async (deploy) => ((await deploy.isTrialDue()) ? trySettings(deploy.cluster, deploy) : {}),
+  },
+  {
+    name: 'site',
+    about: "the cluster's part among sites",
+    needs: ['data'],
+    check: async ({ cluster, site }) => ({ refusals: [siteRefusal(cluster, await site()) ?? []].flat() }),
+  },
+  {
+    name: 'certificate',
+    about: 'the certificate',
+    concerns: ({ tls }) => tls?.certificate !== undefined,
+    needs: ['data'],
+    check: async (deploy) => tryTls(deploy.cluster, deploy, await deploy.isBuilt()),
+  },
+  // late, and never taken from an earlier deploy: the data changes, also during a build
+  { name: 'data', about: 'what the data needs', needs: ['data'], check: checkData },
+  { name: 'upgrade', about: 'a major upgrade', needs: ['data', 'primary'], check: checkUpgrade },
+  {
+    name: 'source',
+    about: 'the archive of standbyOf',
+    concerns: ({ standbyOf }) => standbyOf !== undefined,
+    needs: ['data', 'image'],
+    withoutImage: 'Whether the archive of standbyOf can be read: the image is not built yet.',
+    isBare: true,
+    check: checkSource,
+  },
+  {
+    name: 'restore',
+    about: 'the restore',
+    concerns: (cluster) => requestedRestore(cluster) !== undefined,
+    needs: ['servers'],
+    isBare: true,
+    check: checkRestore,
+  },
+] as const satisfies readonly Rule[];
+
+export type RuleName = (typeof table)[number]['name'];
+
+export const rules: readonly Rule[] = table;

@@ -1,0 +1,182 @@
+/** The table of a deploy's rules, as the hooks, the full review and the review from the state walk it. */
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { hookClusterVariable } from '../../../../../cluster/hook-input.js';
+import { writeIdentity } from '../../../../../scripts/access/identity.js';
+import { versionFile } from '../../../../../scripts/access/server-versions.js';
+import { siteRecord } from '../../../../../scripts/access/site.js';
+import { messageOf } from '../../../../../scripts/lib/errors.js';
+import { reviewsOf, type ReviewOptions } from '../../../../../scripts/operations/checks/plan-review.js';
+import { checkAndPrepareDeploy } from '../../../../../scripts/operations/checks/prepare-deploy.js';
+import { rules } from '../../../../../scripts/operations/checks/rules.js';
+import type { Rule } from '../../../../../scripts/operations/checks/walk-rules.js';
+import { currentArchive } from '../../../../../scripts/state/archives.js';
+import type { Context, FakeSite } from '../../fake-site.js';
+import { backup, FakeWorld } from '../../fake-world.js';
+import { deployed, planOf } from '../../plan/worlds.js';
+
+// its keeper is a process of its own
+vi.mock('../../../../../scripts/operations/machines/lock.js', () => ({ holdMachinesForRun: vi.fn() }));
+
+/** The marker's id in planOf(). */
+const identity = 'f0e1';
+const edit = { postgresSettings: { work_mem: '9MB' } };
+
+/** A cluster that an older version has deployed, and whose work_mem is edited. */
+async function edited(world: FakeWorld, site = world.addCluster('pgraft'), changes: Context = {}, id = identity) {
+  await world.command(site, async ({ docker }) => writeIdentity(site.prefix, id, docker));
+  for (const { files } of site.servers) files.set(versionFile, '0.2.0');
+  site.redeclare({ ...edit, ...changes });
+  world.changes.length = 0;
+  return {
+    hooks: async () =>
+      world.command(site, async ({ docker }) => checkAndPrepareDeploy(site.cluster, { docker, report: world.report })),
+    review: async (options?: ReviewOptions) =>
+      (await world.command(site, async () => reviewsOf(planFor(site), options))).reviews[0],
+  };
+}
+
+function planFor({ cluster }: FakeSite): string {
+  const environment = { constant_value: { [hookClusterVariable]: JSON.stringify(cluster) } };
+  const resources = ['teardown', 'protect'].map((hook) => ({
+    address: `terraform_data.${hook}`,
+    provisioners: [{ expressions: { environment } }],
+  }));
+  const plan = JSON.parse(planOf(deployed, { ...deployed, ...edit })) as object;
+  return JSON.stringify({ ...plan, configuration: { root_module: { resources } } });
+}
+
+function requestRestore(site: FakeSite): void {
+  const restoreFrom = { to: 'latest', allowPartial: false, restorePoint: false };
+  site.declaration = { ...site.declaration, cluster: { ...site.cluster, restoreFrom } };
+}
+
+/** As an edit of rules.ts. */
+function addRule(fields: Partial<Rule>, place = rules.length): void {
+  const table = rules as Rule[];
+  const check = async () => Promise.resolve({ refusals: ['it is Friday'] });
+  table.splice(place, 0, { name: 'weekday', about: 'the weekday', needs: ['docker'], check, ...fields });
+  onTestFinished(() => void table.splice(place, 1));
+}
+
+describe('the rules as they are', () => {
+  it('call an ordinary edit Safe, and the review changes no server', async () => {
+    const world = new FakeWorld();
+    const { review } = await edited(world);
+    expect(await review()).toMatchObject({ level: 'safe', outcome: 'succeeds', unknown: [] });
+    expect(world.changes).toEqual([]);
+  });
+
+  it('let the hooks check all of that edit, and record the version', async () => {
+    const world = new FakeWorld();
+    await (await edited(world)).hooks();
+    expect(world.notes).toEqual([]);
+    expect(world.changesLike(/record version/)).toHaveLength(3);
+  });
+
+  it("judge no server of another state's cluster", async () => {
+    const world = new FakeWorld();
+    const { review } = await edited(world, undefined, {}, 'another');
+    const check = vi.fn();
+    addRule({ needs: ['data'], check });
+    expect(await review()).toMatchObject({ level: 'dangerous', outcome: 'refused', cares: [] });
+    expect(check).not.toHaveBeenCalled();
+  });
+
+  it('refuse a demoted cluster in the same words on both sides', async () => {
+    const world = new FakeWorld();
+    const { hooks, review } = await edited(world);
+    world.site('pgraft').store(siteRecord, { demotion: { id: 'move', target: 'west', voters: [1, 2, 3] } });
+    const cause = 'cluster pgraft is demoted in favour of cluster west';
+    expect((await review())?.cares).toEqual([expect.stringContaining(`The deploy refuses: ${cause}`)]);
+    await expect(hooks()).rejects.toThrow(`no server was changed: ${cause}`);
+  });
+
+  it('leave a cluster with data its archive, although it has restoreFrom', async () => {
+    const world = new FakeWorld();
+    const site = world.addCluster('pgraft', { backup });
+    const { hooks, review } = await edited(world, site);
+    requestRestore(site);
+    expect((await review())?.remarks).toContain('restoreFrom does nothing, because the cluster has data.');
+    await hooks();
+    expect(currentArchive('pgraft')).toBeDefined();
+  });
+
+  it('refuse a restore from a store that cannot be read, in its own words', async () => {
+    const world = new FakeWorld();
+    const site = world.addCluster('pgraft', { backup });
+    const { hooks, review } = await edited(world, site);
+    requestRestore(site);
+    site.primary = undefined;
+    for (const server of site.servers) {
+      server.files.clear();
+      Object.assign(server, { system: undefined, group: undefined, isConfigured: false, backup: '' });
+    }
+    world.storeProblem = 'the bucket is gone';
+    expect((await review())?.cares).toContain('The deploy refuses: the bucket is gone.');
+    await expect(hooks()).rejects.toThrow(/^the bucket is gone$/);
+  });
+});
+
+describe('a rule that is added to the table', () => {
+  it.each([...rules.keys(), rules.length])('shows in the review and stops the hooks, in place %i', async (place) => {
+    const world = new FakeWorld();
+    const { hooks, review } = await edited(world);
+    addRule({}, place);
+    expect(await review()).toMatchObject({ outcome: 'refused', cares: ['The deploy refuses: it is Friday.'] });
+    await expect(hooks()).rejects.toThrow('no server was changed: it is Friday');
+    expect(world.changes).toEqual([]);
+  });
+
+  it('is named by the review from the state, which cannot apply it', async () => {
+    const { review } = await edited(new FakeWorld());
+    addRule({});
+    const found = await review({ stateOnly: true });
+    expect(found?.outcome).toBe('unknown');
+    expect(found?.unknown).toContainEqual(expect.stringMatching(/ and the weekday: that takes Docker\.$/));
+  });
+
+  it('is applied by the review from the state, if it needs nothing', async () => {
+    const { review } = await edited(new FakeWorld());
+    addRule({ needs: [] });
+    expect((await review({ stateOnly: true }))?.outcome).toBe('refused');
+  });
+
+  it('is named, and not applied, after the refusal of what it needs', async () => {
+    const { review } = await edited(new FakeWorld(), undefined, { postgresVersion: 18 });
+    addRule({ needs: ['data'] });
+    const found = await review();
+    expect(found?.cares.join()).toContain('the upgrade to PostgreSQL 18 cannot begin');
+    expect(found?.cares.join()).not.toContain('Friday');
+    expect(found?.unknown).toContainEqual(
+      expect.stringMatching(/ and the weekday: it refuses before it gets there\.$/),
+    );
+  });
+
+  it('stops the hooks without an answer, and leaves the review open', async () => {
+    const { hooks, review } = await edited(new FakeWorld());
+    addRule({ check: async () => Promise.resolve({ unanswered: ['the calendar is silent'] }) });
+    expect(await review()).toMatchObject({ outcome: 'unknown', unknown: ['the calendar is silent.'] });
+    await expect(hooks()).rejects.toThrow('no server was changed: the calendar is silent; deploy again');
+  });
+
+  it('has its remark shown on both sides, and the review stays Safe', async () => {
+    const world = new FakeWorld();
+    const { hooks, review } = await edited(world);
+    addRule({ check: async () => Promise.resolve({ remarks: ['it is late'] }) });
+    expect(await review()).toMatchObject({ level: 'safe', remarks: ['it is late.'] });
+    await hooks();
+    expect(world.notes).toEqual(['warning: it is late']);
+  });
+
+  it.each([
+    ['primary', 'succeeds'],
+    ['data', 'refused'],
+  ] as const)('that needs "%s" has the deploy of a standby cluster end as "%s"', async (need, outcome) => {
+    const world = new FakeWorld();
+    const { hooks, review } = await edited(world, world.addStandby('pgraft', world.addCluster('east', { backup })));
+    addRule({ needs: [need] });
+    expect((await review())?.outcome).toBe(outcome);
+    const ending = await hooks().then(() => 'succeeds', messageOf);
+    expect(ending).toBe(outcome === 'refused' ? 'no server was changed: it is Friday' : outcome);
+  });
+});
