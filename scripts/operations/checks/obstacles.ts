@@ -23,7 +23,7 @@ export interface Restart {
   readonly settings: readonly string[];
 }
 
-export interface Obstacles extends Findings {
+interface Obstacles extends Findings {
   /** The servers that answered, the primary first. */
   readonly answering: readonly Container[];
   /** Of the first of them. */
