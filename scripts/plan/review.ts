@@ -17,7 +17,7 @@ import { withoutCredentials } from './redact.js';
 import { removalOf } from './removal.js';
 import { declaredVoters, isForReports, reportReplicasSentence } from './report-replicas.js';
 import { factsOf, type Facts, type Finding, type Outcome, type ReviewInput } from './situation.js';
-import { passiveRole, standbyJudgement, standbyRemarks } from './standby.js';
+import { passiveProcedure, passiveRole, passiveVerdict, standbyRemarks } from './standby.js';
 import { upgradeOf, withUpgrade } from './upgrade.js';
 import { zonesReview, type ZonesReview } from './zones.js';
 
@@ -70,16 +70,7 @@ export function review(input: ReviewInput): Review {
   const { prefix, changes, remarks } = input;
   const facts = factsOf(input);
   const removal = removalOf(input, facts);
-  const {
-    level,
-    outcome,
-    verdict,
-    dangers,
-    cares = [],
-    nodes,
-    procedure,
-    backups,
-  } = removal ?? standbyJudgement(input, facts) ?? changeOf(input, facts);
+  const { level, outcome, verdict, dangers, cares = [], nodes, procedure, backups } = removal ?? changeOf(input, facts);
   const kept = nodes.filter((node) => node.action === 'none' && !isForReports(node, facts));
   const servers = (removal === undefined ? declaredVoters(changes, facts) : kept).length;
   const stays = removal === undefined ? changes : undefined;
@@ -136,32 +127,34 @@ export interface Judgement extends Pick<Review, 'level' | 'outcome' | 'verdict' 
 
 function changeOf(input: ReviewInput, facts: Facts): Judgement {
   const { changes } = input;
-  const procedure = withPreferredPrimary(withUpgrade(procedureOf(changes, facts), upgradeOf(input)), input, facts);
-  const blockers = blockersOf(input, facts);
+  const role = changes.any ? passiveRole(input, facts) : undefined;
+  const procedure =
+    role === undefined
+      ? withPreferredPrimary(withUpgrade(procedureOf(changes, facts), upgradeOf(input)), input, facts)
+      : passiveProcedure(input, role);
+  const blockers = blockersOf(input, role === undefined ? facts : { ...facts, voters: [] });
   // a plan that Terraform has refused is incomplete
   const warnings = changes.any && changes.loss === undefined ? warningsOf(input, facts, procedure) : [];
   const findings = [...blockers, ...warnings];
   const decisive =
     findings.find(({ ending }) => ending !== undefined) ?? findings.find(({ outcome }) => outcome === 'unknown');
   const level = levelOf(changes.any, blockers, warnings);
+  const ending = endingOf(decisive, input, facts);
   const dangers = blockers.map(({ text }) => text);
   return {
     level,
     outcome: decisive?.outcome ?? 'succeeds',
-    verdict: headline({
-      input,
-      facts,
-      data: dataOf(changes),
-      procedure,
-      level,
-      ending: endingOf(decisive, input, facts),
-    }),
+    verdict:
+      role === undefined
+        ? headline({ input, facts, data: dataOf(changes), procedure, level, ending })
+        : [passiveVerdict(input, role), ending ?? []].flat().join(' '),
     dangers,
     // a rule may find with Docker what a blocker finds in the plan
     cares: warnings.map(({ text }) => text).filter((text) => !dangers.includes(text)),
     nodes: changes.nodes,
     procedure,
-    backups: changes.backups && backupSentence(changes.backups),
+    backups:
+      changes.backups && (role === undefined ? backupSentence(changes.backups) : 'They begin with the promotion.'),
   };
 }
 

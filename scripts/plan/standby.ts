@@ -1,13 +1,10 @@
-/** Reviews a deploy of a standby cluster, or of a demoted one. No quorum is at stake there, and no write. Pure. */
+/** The review's words for a standby cluster, or a demoted one. No quorum is at stake there, and no write. Pure. */
 import { commandName } from '../../base/commands.mjs';
 import { standbyOf } from '../status/standby.js';
-import { blockersOf } from './blockers.js';
 import { byAction } from './changes.js';
 import { containers, count } from './format.js';
 import type { Procedure } from './procedure.js';
-import { withoutCredentials } from './redact.js';
-import type { Judgement } from './review.js';
-import { refused, type Facts, type ReviewInput } from './situation.js';
+import type { Facts, ReviewInput } from './situation.js';
 
 type Role = 'new' | 'following' | 'demoted';
 
@@ -21,27 +18,7 @@ export function passiveRole(
   return first && declared !== undefined ? 'new' : undefined;
 }
 
-export function standbyJudgement(input: ReviewInput, facts: Facts): Judgement | undefined {
-  const role = passiveRole(input, facts);
-  const { changes, refusals = [], obstacles } = input;
-  if (role === undefined || !changes.any) return undefined;
-  const blockers = blockersOf(input, { ...facts, voters: [] });
-  const stops = [...refusals, ...obstacles].map((why) => refused(`The deploy refuses: ${withoutCredentials(why)}.`));
-  const cares = [...stops.map(({ text }) => text), ...changes.opened, ...changes.tls.warnings];
-  const decisive = [...blockers, ...stops].find(({ ending }) => ending !== undefined);
-  return {
-    level: blockers.length > 0 ? 'dangerous' : cares.length > 0 ? 'careful' : 'safe',
-    outcome: decisive?.outcome ?? 'succeeds',
-    verdict: [verdictOf(input, role), ...(decisive?.ending === undefined ? [] : [decisive.ending])].join(' '),
-    dangers: blockers.map(({ text }) => text),
-    cares,
-    nodes: changes.nodes,
-    procedure: procedureOf(input, role),
-    backups: changes.backups && 'They begin with the promotion.',
-  };
-}
-
-function verdictOf({ prefix, changes, standbyOf: declared }: ReviewInput, role: Role): string {
+export function passiveVerdict({ prefix, changes, standbyOf: declared }: ReviewInput, role: Role): string {
   const delay = declared?.delay === undefined ? '' : `, ${declared.delay} behind`;
   if (role === 'new')
     return `creates cluster ${prefix} with ${count(changes.declared.length, 'server')}, as a standby of cluster ${declared?.cluster ?? ''}${delay}.`;
@@ -49,7 +26,7 @@ function verdictOf({ prefix, changes, standbyOf: declared }: ReviewInput, role: 
   return `changes the standby cluster ${prefix}${delay}; its source is not touched.`;
 }
 
-function procedureOf({ changes }: ReviewInput, role: Role): Procedure {
+export function passiveProcedure({ changes }: ReviewInput, role: Role): Procedure {
   const { added, removed, replaced, restored } = byAction(changes.nodes);
   const fresh = role === 'demoted' ? 'without data' : 'from a backup of the source';
   const steps = [

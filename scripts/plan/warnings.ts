@@ -26,44 +26,49 @@ import {
   type ReviewInput,
 } from './situation.js';
 import { containers, count, list } from './format.js';
+import { passiveRole } from './standby.js';
 import { upgradeWarnings } from './upgrade.js';
 import { weakenings } from './weakening.js';
 import { zoneWarnings } from './zones.js';
 
 export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedure): Finding[] {
   const { changes, obstacles, refusals = [] } = input;
+  const isPassive = passiveRole(input, facts) !== undefined;
+  // a standby cluster or a demoted one has no quorum, no writes and no archive of its own
+  const needsPrimary = <T>(found: readonly T[]) => (isPassive ? [] : found);
   return [
     ...machineWarnings(input),
     ...refusals.map((refusal) => refusalWarning(withoutCredentials(refusal), changes)),
     ...obstacles.map((obstacle) => obstacleWarning(obstacle, facts.first)),
     ...(facts.first ? [] : weakenings(changes).map((text) => finding(text))),
-    ...(changes.backups === undefined ? [] : keyWarnings(changes.backups).map((text) => finding(text))),
+    ...needsPrimary(changes.backups === undefined ? [] : keyWarnings(changes.backups).map((text) => finding(text))),
     ...restoreWarnings(input),
     ...markerWarnings(input),
-    ...healthWarnings(input, facts),
-    ...verificationWarnings(input),
-    ...networkWarnings(input),
+    ...needsPrimary(healthWarnings(input, facts)),
+    ...needsPrimary(verificationWarnings(input)),
+    ...needsPrimary(networkWarnings(input)),
     ...protectWarnings(input, facts),
     ...(procedure.interrupts ? [finding(procedure.writes)] : []),
     ...[
-      ...growWarnings(changes, facts),
-      ...shrinkWarnings(changes.nodes, facts),
-      ...lossWarnings(changes.nodes, facts),
+      ...needsPrimary(growWarnings(changes, facts)),
+      ...needsPrimary(shrinkWarnings(changes.nodes, facts)),
+      ...needsPrimary(lossWarnings(changes.nodes, facts)),
       ...addressWarnings(input),
       ...(input.warnings ?? []),
       ...changes.opened,
       ...changes.tls.warnings,
       ...(input.catalog?.warnings ?? []),
     ].map((text) => finding(text)),
-    ...zoneWarnings(input, facts),
-    ...preferenceWarnings(input, facts),
-    ...upgradeWarnings(input),
-    ...settingWarnings(changes.nodes, refusals),
+    ...needsPrimary(zoneWarnings(input, facts)),
+    ...needsPrimary(preferenceWarnings(input, facts)),
+    ...needsPrimary(upgradeWarnings(input)),
+    ...needsPrimary(limitWarnings(changes.nodes, refusals)),
+    ...memoryWarnings(changes.nodes),
     ...(changes.network === 'lost'
       ? [finding("The cluster's network is gone and is recreated; servers that run are not on it.")]
       : []),
-    ...otherWarnings(input).map((text) => finding(text)),
-    ...comebackWarnings(changes, facts),
+    ...needsPrimary(otherWarnings(input)).map((text) => finding(text)),
+    ...needsPrimary(comebackWarnings(changes, facts)),
     ...(input.catalog?.obstacles ?? []).map((obstacle) => catalogWarning(withoutCredentials(obstacle), changes)),
     ...(input.catalog?.unwritable ?? []).map((cause) =>
       finding(
@@ -71,7 +76,8 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
         'As things stand, the deploy fails at its end, where it writes the credentials.',
       ),
     ),
-    ...uncheckedWarnings(input, facts),
+    // without one, the store and the roles are never checked, and no deploy could be Safe
+    ...needsPrimary(uncheckedWarnings(input, facts)),
   ];
 }
 
@@ -349,25 +355,23 @@ function isAny(address: string | undefined): boolean {
   return address === '0.0.0.0' || address === '::';
 }
 
-function settingWarnings(nodes: readonly NodeChange[], refusals: readonly string[]): Finding[] {
-  const causes = nodes.flatMap((node) => node.causes);
-  const { lowered, raised, conflict } = limitChanges(settingChanges(causes));
+function limitWarnings(nodes: readonly NodeChange[], refusals: readonly string[]): Finding[] {
+  const { lowered, raised, conflict } = limitChanges(settingChanges(nodes.flatMap((node) => node.causes)));
   const names = (limits: typeof lowered) => list([...new Set(limits.map(({ name }) => name))]);
   // the rules find this too, but only with Docker
-  const limits =
-    conflict && refusals.length === 0
-      ? [
-          refused(
-            `${names(lowered)} lowered and ${names(raised)} raised at once: the deploy refuses; make the two changes in two deploys.`,
-          ),
-        ]
-      : [];
+  if (!conflict || refusals.length > 0) return [];
+  return [
+    refused(
+      `${names(lowered)} lowered and ${names(raised)} raised at once: the deploy refuses; make the two changes in two deploys.`,
+    ),
+  ];
+}
+
+function memoryWarnings(nodes: readonly NodeChange[]): Finding[] {
+  const causes = nodes.flatMap((node) => node.causes);
   const memory = causes.find(({ setting, from, to }) => setting === 'memory' && megabytes(to) < megabytes(from));
-  const tight =
-    memory === undefined
-      ? []
-      : [finding(`The memory limit falls to ${memory.to ?? '?'}: a server that needs more is killed.`)];
-  return [...limits, ...tight];
+  if (memory === undefined) return [];
+  return [finding(`The memory limit falls to ${memory.to ?? '?'}: a server that needs more is killed.`)];
 }
 
 function megabytes(text: string | undefined): number {
