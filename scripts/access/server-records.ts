@@ -9,9 +9,10 @@
 import * as z from 'zod';
 import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
+import { newestVersion } from '../../cluster/postgres-version.js';
 import { UserError } from '../lib/errors.js';
 import type { DockerOutcome } from './docker-errors.js';
-import { answeringObjects, type Docker } from './docker.js';
+import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
 import { volumeDirectory } from './server-facts.js';
 import { attempt, inContainer, inVolume, serverVolumes, type ServerVolume } from './server-volumes.js';
 
@@ -24,7 +25,22 @@ const grace = 2_000;
 /** The line of a volume that has the cluster's secrets. */
 const configured = 'configured';
 
+/**
+ * The conditions under which a server keeps out of its Raft group: follow.sh, demotion.sh and upgrade.sh of
+ * images/server/node. They are read with the records, so that a cluster's mode costs no further command.
+ */
+const markTests = {
+  following: 'test -e "${1%/*}/follow/source"',
+  demoted: 'test -e "${1%/*}/demoted"',
+  upgrade: `test -e "\${1%/*/*}/${newestVersion}/upgrade/marked" && ! test -e "\${1%/*/*}/${newestVersion}/main"`,
+};
+
+export type Mark = keyof typeof markTests;
+
+const marks = Object.keys(markTests) as Mark[];
+
 const reading =
+  marks.map((mark) => `if ${markTests[mark]}; then echo ${mark}; fi; `).join('') +
   `! test -s "\${1%/*}/raft.key" || echo ${configured}; ` +
   'for file in "$1"/*.json; do ! test -e "$file" || { cat "$file" && echo; } || exit; done';
 // the size tells a whole input from one that ended because the connection did
@@ -43,7 +59,10 @@ const copy = z.object({ name: z.string().regex(/^[a-z-]+$/), revision: z.int(), 
 type Copy = z.infer<typeof copy>;
 
 type Holdings = ServerVolume &
-  ({ readonly copies: readonly Copy[]; readonly isConfigured: boolean } | Pick<DockerOutcome, 'problem' | 'failure'>);
+  (
+    | { readonly copies: readonly Copy[]; readonly isConfigured: boolean; readonly marks: readonly Mark[] }
+    | Pick<DockerOutcome, 'problem' | 'failure'>
+  );
 
 /** No majority of the servers could be read or written. */
 export class RecordsUnansweredError extends UserError {}
@@ -63,13 +82,30 @@ export interface ServerRecords {
   readonly hasServers: boolean;
   /** Undefined if no server has it. @throws UserError when it is not of this kind's form */
   get<T>(kind: RecordKind<T>): T | undefined;
+  /** Empty also for a server that was not read. */
+  marksOf(id: number): readonly Mark[];
+}
+
+export interface RecordReading {
+  /** @default - the engines are asked */
+  readonly objects?: ClusterObjects | undefined;
+  /** Start no temporary container, so that a stopped server gives no answer. @default false */
+  readonly onlyRunning?: boolean;
 }
 
 /** Reads all records with one command a server. @throws RecordsUnansweredError; UnreachableError */
-export async function readServerRecords(prefix: string, docker: Docker): Promise<ServerRecords> {
-  const { servers } = await survey(prefix, docker, 'majority');
+export async function readServerRecords(
+  prefix: string,
+  docker: Docker,
+  options: RecordReading = {},
+): Promise<ServerRecords> {
+  const { servers } = await survey(prefix, docker, 'majority', options);
   const newest = newestCopies(servers);
-  return { hasServers: servers.length > 0, get: (kind) => valueOf(kind, newest) };
+  return {
+    hasServers: servers.length > 0,
+    get: (kind) => valueOf(kind, newest),
+    marksOf: (id) => servers.flatMap((one) => (one.id === id && 'marks' in one ? one.marks : [])),
+  };
 }
 
 /**
@@ -130,8 +166,13 @@ interface Survey {
   readonly silent: readonly string[];
 }
 
-async function survey(prefix: string, docker: Docker, wanted: 'majority' | 'all'): Promise<Survey> {
-  const objects = await answeringObjects(prefix, docker);
+async function survey(
+  prefix: string,
+  docker: Docker,
+  wanted: 'majority' | 'all',
+  options: RecordReading = {},
+): Promise<Survey> {
+  const objects = options.objects ?? (await answeringObjects(prefix, docker));
   const machines = withoutLost(objects.machines);
   const silent = machines.flatMap(({ problem }) => problem ?? []);
   const volumes = serverVolumes(prefix, objects);
@@ -139,7 +180,7 @@ async function survey(prefix: string, docker: Docker, wanted: 'majority' | 'all'
   const needed = majority(Math.max(volumes.length + silent.length, machines.length));
   const quick = await readRunning(volumes, docker, wanted === 'majority' ? needed : volumes.length);
   const servers =
-    wanted === 'majority' && quick.filter(hasCopies).length >= needed
+    options.onlyRunning === true || (wanted === 'majority' && quick.filter(hasCopies).length >= needed)
       ? quick
       : await Promise.all(quick.map(async (one) => (hasRun(one) ? one : read(one, docker, 'volume'))));
   const found = { prefix, servers, silent };
@@ -181,7 +222,8 @@ async function read(
   );
   if (!outcome.ok) return { ...server, problem: outcome.problem, ...(outcome.failure && { failure: outcome.failure }) };
   const lines = outcome.stdout.split('\n');
-  return { ...server, copies: lines.flatMap(parseCopy), isConfigured: lines.includes(configured) };
+  const own = marks.filter((mark) => lines.includes(mark));
+  return { ...server, copies: lines.flatMap(parseCopy), isConfigured: lines.includes(configured), marks: own };
 }
 
 /** A damaged copy counts as missing, so that the next write or spread replaces it. */

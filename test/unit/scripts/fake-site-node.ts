@@ -35,7 +35,9 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
   if (script.startsWith('pgraft-node ')) return node(world, server, script.split(' ').slice(1), input);
   if (script.includes('"$1"/*.json')) {
     const records = [...files].flatMap(([name, text]) => (name.startsWith(path) ? text : []));
-    return [...(server.isConfigured ? ['configured'] : []), ...records].join('\n');
+    const { isConfigured, follower, isDemoted, upgrade } = server;
+    const facts = { configured: isConfigured, following: follower, demoted: isDemoted, upgrade: upgrade?.marked };
+    return [...Object.entries(facts).flatMap(([word, fact]) => (fact ? word : [])), ...records].join('\n');
   }
   if (script.includes('preferredPrimary')) return 'no';
   if (path.includes('/records/'))

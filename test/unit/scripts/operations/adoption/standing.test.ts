@@ -47,6 +47,7 @@ beforeEach(() => {
   onServers.clear();
   vi.mocked(records.readServerRecords).mockResolvedValue({
     hasServers: true,
+    marksOf: () => [],
     get: ({ name }) => onServers.get(name) as never,
   });
   vi.mocked(records.writeServerRecord).mockImplementation(async (_prefix, _docker, { name }, value) =>
