@@ -3,8 +3,9 @@ import { lastingPart, type Declaration } from '../../../cluster/declaration.js';
 import { readHookCall, readHookCatalog } from '../../../cluster/hook-input.js';
 import type { HookName } from '../../../cluster/hooks.js';
 import { openDocker } from '../../access/docker.js';
+import { readMode } from '../../access/mode.js';
 import { withDeployedLive, withLive } from '../../access/open.js';
-import { isPassive, readSiteIfKnown } from '../../access/site.js';
+import { isPassive } from '../../access/site.js';
 import type { ClusterView } from '../../access/view.js';
 import { UserError } from '../../lib/errors.js';
 import { openReport, type Report } from '../../lib/report.js';
@@ -57,10 +58,10 @@ function openRun({ cluster, catalog }: Declaration, { dockerProvider, storedBy, 
 }
 
 async function runSteps(run: Run, isDue: (step: Step) => boolean): Promise<void> {
-  const site = await readSiteIfKnown(run.cluster.prefix, run.docker);
+  const { mode, site } = await readMode(run.cluster.prefix, run.docker);
   const refusal = siteRefusal(run.cluster, site);
   if (refusal !== undefined) throw new UserError(refusal);
   run.site = site;
-  const due = steps.filter((step) => isDue(step) && (step.withoutPrimary === true || !isPassive(site)));
+  const due = steps.filter((step) => isDue(step) && step.modes[mode] === 'run');
   for (const step of due) await step.run(run);
 }

@@ -30,38 +30,57 @@ import { repairReplication, resendSecrets, resendSettings } from './repairs.js';
 import type { Run, Step } from '../shared/step.js';
 import { removeOldImages } from '../machines/old-images.js';
 
+/**
+ * For a step that needs a primary. It runs in every mode in which a deploy or `start` may be what brings one, and also
+ * without a majority, which `secrets` may be needed for.
+ */
+const withPrimary: Step['modes'] = {
+  absent: 'run',
+  forming: 'run',
+  restoring: 'run',
+  serving: 'run',
+  following: 'skip',
+  promoting: 'skip',
+  demoted: 'skip',
+  upgrading: 'run',
+  unknown: 'run',
+};
+
+/** For a step that writes no SQL. During a promotion, siteRefusal() ends the pass before any step. */
+const anySite: Step['modes'] = { ...withPrimary, following: 'run', demoted: 'run' };
+
 export const steps: readonly Step[] = [
   // no hook runs when a volume is emptied or damaged while its container stays
-  { name: 'secrets', hooks: [], beforeDeploy: true, run: resendSecrets },
-  { name: 'settings', hooks: [], run: resendSettings },
+  { name: 'secrets', hooks: [], beforeDeploy: true, modes: withPrimary, run: resendSecrets },
+  { name: 'settings', hooks: [], modes: withPrimary, run: resendSettings },
   // Join has it too, because a deploy may fail before Version
-  { name: 'version', hooks: ['join', 'version'], withoutPrimary: true, run: version },
+  { name: 'version', hooks: ['join', 'version'], modes: anySite, run: version },
   // before a hook applies any of it, so that no repair takes back what a failed deploy has done
-  { name: 'declaration', hooks: ['join', 'catalog', 'version'], withoutPrimary: true, run: declaration },
-  { name: 'site', hooks: ['join', 'version'], withoutPrimary: true, run: reconcileSite },
+  { name: 'declaration', hooks: ['join', 'catalog', 'version'], modes: anySite, run: declaration },
+  { name: 'site', hooks: ['join', 'version'], modes: anySite, run: reconcileSite },
   // both spread all records, which a new volume lacks
-  { name: 'records', hooks: ['version'], withoutPrimary: true, run: records },
-  { name: 'backups', hooks: ['join'], beforeDeploy: true, run: backups },
-  { name: 'replication', hooks: [], beforeDeploy: true, run: repairReplication },
-  { name: 'tls', hooks: ['join'], run: tls },
+  { name: 'records', hooks: ['version'], modes: anySite, run: records },
+  { name: 'backups', hooks: ['join'], beforeDeploy: true, modes: withPrimary, run: backups },
+  { name: 'replication', hooks: [], beforeDeploy: true, modes: withPrimary, run: repairReplication },
+  { name: 'tls', hooks: ['join'], modes: withPrimary, run: tls },
   // in a deploy, Check and the bootstrap have waited
-  { name: 'servers', hooks: [], run: awaitServers },
+  { name: 'servers', hooks: [], modes: withPrimary, run: awaitServers },
   // before a role is made. Version has it too, because no other hook runs when the last rule is deleted
-  { name: 'access', hooks: ['join', 'catalog', 'version'], withoutPrimary: true, run: enforceAccess },
+  { name: 'access', hooks: ['join', 'catalog', 'version'], modes: anySite, run: enforceAccess },
   // before the verdict, which it is a part of
-  { name: 'upgrade', hooks: ['join'], run: upgradePostgres },
-  { name: 'protection', hooks: ['protect'], withoutPrimary: true, run: protection },
-  { name: 'companions', hooks: ['pooler', 'exporter'], run: configureCompanions },
-  { name: 'passwords', hooks: ['join'], run: passwords },
-  { name: 'restarts', hooks: ['join'], run: restarts },
+  { name: 'upgrade', hooks: ['join'], modes: withPrimary, run: upgradePostgres },
+  { name: 'protection', hooks: ['protect'], modes: anySite, run: protection },
+  { name: 'companions', hooks: ['pooler', 'exporter'], modes: withPrimary, run: configureCompanions },
+  { name: 'passwords', hooks: ['join'], modes: withPrimary, run: passwords },
+  { name: 'restarts', hooks: ['join'], modes: withPrimary, run: restarts },
   // a roll alone does not run Join
-  { name: 'extensions', hooks: ['join', 'version'], run: extensions },
-  { name: 'catalog', hooks: ['catalog'], run: catalog },
+  { name: 'extensions', hooks: ['join', 'version'], modes: withPrimary, run: extensions },
+  { name: 'catalog', hooks: ['catalog'], modes: withPrimary, run: catalog },
   // Join has it too, because restored data may have other certificates than the rules that came with it
-  { name: 'certificates', hooks: ['join', 'catalog'], run: enforceCertificates },
-  { name: 'images', hooks: ['version'], withoutPrimary: true, run: images },
-  { name: 'first backup', hooks: ['version'], run: firstBackup },
-  { name: 'preference', hooks: ['version'], run: preferPrimary },
+  { name: 'certificates', hooks: ['join', 'catalog'], modes: withPrimary, run: enforceCertificates },
+  { name: 'images', hooks: ['version'], modes: anySite, run: images },
+  { name: 'first backup', hooks: ['version'], modes: withPrimary, run: firstBackup },
+  { name: 'preference', hooks: ['version'], modes: withPrimary, run: preferPrimary },
 ];
 
 /** A repair by a newer program must not lock out the version that deploys the cluster. */

@@ -2,6 +2,7 @@
 import type { Declaration } from '../../../cluster/declaration.js';
 import type { HookName } from '../../../cluster/hooks.js';
 import type { Docker } from '../../access/docker.js';
+import type { Mode } from '../../access/mode.js';
 import type { Live } from '../../access/open.js';
 import type { Site } from '../../access/site.js';
 import type { ClusterView } from '../../access/view.js';
@@ -34,8 +35,7 @@ export interface Step {
   readonly hooks: readonly HookName[];
   /** It also runs while containers are missing or differ, since the deploy that ends this may need it. @default false */
   readonly beforeDeploy?: true;
-  /** It writes no SQL, so it also runs for a standby cluster and a demoted one. @default false */
-  readonly withoutPrimary?: true;
+  readonly modes: Readonly<Record<Mode, 'run' | 'skip'>>;
   /** Reads the cluster, and changes what differs. It can be interrupted and repeated. */
   readonly run: (run: Run) => Promise<unknown>;
 }
