@@ -1,5 +1,5 @@
-/** npm run docs: generates the settings page and the construct's props from cluster/settings/schema.ts. */
-import { writeFileSync } from 'node:fs';
+/** npm run docs: generates the settings page and the construct's props from cluster/settings/schema.ts, and the table of modes. */
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import prettier from 'prettier';
@@ -7,10 +7,17 @@ import { settingsPage } from '../cluster/settings/page.js';
 import { propsSource } from '../cluster/settings/props-source.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
+import { withModesTable } from './operations/entry/modes-table.js';
 
-new Command('docs').description('Generate the settings page and the props from the settings schema.').parse();
+new Command('docs').description('Generate the settings page, the props and the table of modes.').parse();
 
-const generated = { 'docs/reference/settings.md': settingsPage, 'constructs/setting-props.ts': propsSource };
+const commandsPage = 'docs/reference/commands.md';
+
+const generated = {
+  'docs/reference/settings.md': settingsPage,
+  'constructs/setting-props.ts': propsSource,
+  [commandsPage]: () => withModesTable(readFileSync(join(projectDirectory, commandsPage), 'utf8')),
+};
 
 await main(async () => {
   for (const [file, generate] of Object.entries(generated)) {

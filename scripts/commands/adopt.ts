@@ -2,10 +2,9 @@
 import { commandName, projectNoun } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { openCommand } from '../lib/command-line.js';
-import { withOperation } from '../lib/operation.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
-import { withMachines } from '../operations/machines/lock.js';
+import { enter } from '../operations/entry/enter.js';
 import { adopt } from '../operations/adoption/adopt.js';
 import { reviewText } from '../plan/markdown.js';
 import { openDocker } from '../access/docker.js';
@@ -19,9 +18,7 @@ export async function run(): Promise<number> {
   const { prefix } = settings;
   const what = commandName('adopt');
   // a state that is made during another operator's deploy would have half of that
-  const review = await withOperation(prefix, what, async () =>
-    withMachines(prefix, what, async () => adopt(settings, openDocker(), openReport())),
-  );
+  const review = await enter('adopt', { prefix, what }, async () => adopt(settings, openDocker(), openReport()));
   console.log(`\n${reviewText(review)}\n`);
   console.log(`Cluster ${prefix} can be operated from this ${projectNoun} now.`);
   return 0;

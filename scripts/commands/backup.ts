@@ -5,9 +5,11 @@ import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
+import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { changeCluster } from '../operations/entry/change-cluster.js';
+import { findRefusal } from '../operations/entry/enter.js';
 import { pullArchives } from '../operations/backups/archive-record.js';
 import { makeBackup, verifyArchive } from '../operations/backups/make-backup.js';
 import { beginNewArchive } from '../operations/backups/new-archive.js';
@@ -61,19 +63,26 @@ export async function run(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   const report = openReport();
   if (newS3Keys) {
-    await changeCluster(commandName('backup', '--new-s3-keys'), async (live) => sendNewS3Keys(live, report), {
+    await changeCluster('backup', commandName('backup', '--new-s3-keys'), async (live) => sendNewS3Keys(live, report), {
       stoppable: false,
     });
     console.log('The servers use these S3 keys. You can revoke the former ones.');
     return 0;
   }
   if (newArchive) {
-    await changeCluster(commandName('backup', '--new-archive'), async (live) => beginNewArchive(live, report), {
-      stoppable: false,
-    });
+    await changeCluster(
+      'backup',
+      commandName('backup', '--new-archive'),
+      async (live) => beginNewArchive(live, report),
+      {
+        stoppable: false,
+      },
+    );
   }
   return withCancellation(async ({ end }) =>
     withLive(settings, async (live) => {
+      const refusal = await findRefusal('backup', live.prefix, live.docker);
+      if (refusal !== undefined) throw new UserError(refusal);
       if (verify) {
         await verifyArchive(live, { report, end });
         console.log('The archive is whole: every backup has its files, and the WAL has no hole.');

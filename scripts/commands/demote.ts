@@ -13,7 +13,7 @@ export async function run(): Promise<number> {
     throw new UserError(`a cluster is demoted by ${commandName('promote')} of its standby cluster`);
   try {
     const work = `${commandName('promote')} of its standby cluster`;
-    await changeCluster(work, async (live, { report }) => answerRequests(new Source(live, report)), {
+    await changeCluster('demote', work, async (live, { report }) => answerRequests(new Source(live, report)), {
       stoppable: false,
     });
     return 0;

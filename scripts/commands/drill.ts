@@ -16,7 +16,7 @@ export const command = openCommand('drill')
 
 export async function run(): Promise<number> {
   const begin = performance.now();
-  return changeCluster(commandName('drill'), async (live, { report, cancellation: { end } }) => {
+  return changeCluster('drill', commandName('drill'), async (live, { report, cancellation: { end } }) => {
     const view = await drill(live, report, end);
     const took = prettyMs(performance.now() - begin);
     console.log(

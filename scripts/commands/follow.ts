@@ -32,6 +32,7 @@ export async function run(): Promise<number> {
   }>();
   try {
     const view = await changeCluster(
+      'follow',
       commandName('follow'),
       async (live, { report }) => follow(live, { again, allowDangerous, archive }, report),
       { stoppable: false },

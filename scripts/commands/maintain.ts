@@ -66,6 +66,7 @@ export async function run(): Promise<number> {
   // The lock is taken again for each server: a reboot ends its part on that machine.
   for (;;) {
     const { status, left, end } = await changeCluster(
+      'maintain',
       `${commandName('maintain')} ${node ?? '--all'}`,
       async (live, tools) => {
         const view = await readExistingCluster(live);

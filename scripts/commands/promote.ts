@@ -41,6 +41,7 @@ export async function run(): Promise<number> {
   const time = to === undefined ? undefined : secondsOf(to);
   const place = { directory: sourceDirectory, hidden: Object.keys(placeFromApp()) };
   const page = await changeCluster(
+    'promote',
     commandName('promote'),
     async (live, { report }) =>
       undo

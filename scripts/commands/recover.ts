@@ -85,5 +85,5 @@ export async function run(): Promise<number> {
   };
   // read-only runs need no lock
   if (dryRun || given === undefined) return withLive(settings, work);
-  return changeCluster(`${commandName('recover')} ${given}`, work, { stoppable: false });
+  return changeCluster('recover', `${commandName('recover')} ${given}`, work, { stoppable: false });
 }

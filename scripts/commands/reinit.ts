@@ -25,6 +25,7 @@ export async function run(): Promise<number> {
   const [given = ''] = command.args;
   const { inPlace = false } = command.opts<{ inPlace?: boolean }>();
   const { container } = await changeCluster(
+    'reinit',
     commandName('reinit', inPlace ? `${given} --in-place` : given),
     async (live, { report }) => reinit(live, given, report, { inPlace }),
     { stoppable: false },

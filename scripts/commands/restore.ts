@@ -135,6 +135,7 @@ async function restoreOneDatabase(
   const { from, allowPartial } = command.opts<Options>();
   expectRestorable(moment, Date.now());
   const { owner, tables, rows } = await changeCluster(
+    'restore --database',
     commandName('restore', '--database'),
     async (live, { report, cancellation }) => {
       report.note(restoreAnnouncement(moment));

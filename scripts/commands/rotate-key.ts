@@ -17,7 +17,7 @@ export const command = openCommand('rotate-key')
   );
 
 export async function run(): Promise<number> {
-  return changeCluster(commandName('rotate-key'), async (live, { report, cancellation: { end } }) => {
+  return changeCluster('rotate-key', commandName('rotate-key'), async (live, { report, cancellation: { end } }) => {
     const begin = performance.now();
     const path = secretsPath(live.prefix);
     const current = await refreshSecrets(live.docker, live.prefix);

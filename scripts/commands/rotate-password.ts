@@ -25,7 +25,7 @@ export const command = openCommand('rotate-password')
 export async function run(): Promise<number> {
   const [role = ''] = command.args;
   const endsSessions = command.opts<{ endSessions?: true }>().endSessions === true;
-  const rotate: Parameters<typeof changeCluster<number>>[1] = async (live, { report }) => {
+  const rotate: Parameters<typeof changeCluster<number>>[2] = async (live, { report }) => {
     const { volumes, isCertificate, ...clients } = await rotatePassword(role, live, report, endsSessions);
     const where =
       role === 'postgres'
@@ -42,7 +42,7 @@ export async function run(): Promise<number> {
     }
     return 0;
   };
-  return changeCluster(commandName('rotate-password'), rotate, { stoppable: false });
+  return changeCluster('rotate-password', commandName('rotate-password'), rotate, { stoppable: false });
 }
 
 function fateOf({ ended, problems }: Omit<Rotation, 'volumes' | 'isCertificate'>, endsSessions: boolean): string {

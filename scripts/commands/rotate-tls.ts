@@ -26,7 +26,7 @@ export const command = openCommand('rotate-tls')
 export async function run(): Promise<number> {
   const { newCa: newAuthority = false, ifDue = false } = command.opts<{ newCa?: boolean; ifDue?: boolean }>();
   if (ifDue && !(await isRenewalDue(loadSettings(projectDirectory).prefix, openDocker()))) return 0;
-  const rotate: Parameters<typeof changeCluster<number>>[1] = async ({ prefix, docker, clock }, { report }) => {
+  const rotate: Parameters<typeof changeCluster<number>>[2] = async ({ prefix, docker, clock }, { report }) => {
     const { state, image, missed } = await rotateTls(prefix, { newAuthority }, { docker, clock, report });
     if (missed.length > 0) {
       throw new UserError(
@@ -44,5 +44,5 @@ export async function run(): Promise<number> {
     console.log(`The certificate of cluster ${prefix} is valid until ${until}. ${clients}. Open sessions stay open.`);
     return 0;
   };
-  return changeCluster(commandName('rotate-tls'), rotate, { stoppable: false });
+  return changeCluster('rotate-tls', commandName('rotate-tls'), rotate, { stoppable: false });
 }

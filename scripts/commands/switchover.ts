@@ -21,6 +21,7 @@ export async function run(): Promise<number> {
   const [to] = command.args;
   const { force = false } = command.opts<{ force?: boolean }>();
   return changeCluster(
+    'switchover',
     [commandName('switchover'), ...command.args].join(' '),
     async (live, { report, cancellation: { end } }) => {
       const switched = await switchover(live, { to, force, report, end, withBareMajority: true, isManual: true });

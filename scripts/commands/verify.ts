@@ -9,6 +9,7 @@ import { openProgress } from '../lib/progress.js';
 import { progressReport } from '../lib/report.js';
 import { answeringObjects } from '../access/docker.js';
 import { withLive } from '../access/open.js';
+import { findRefusal } from '../operations/entry/enter.js';
 import { noClusterMessage } from '../status/show-status.js';
 import { defaultJobs, loadOf } from '../verify/load.js';
 import { AbandonedError } from '../verify/replay.js';
@@ -44,13 +45,16 @@ export async function run(): Promise<number> {
   const load = loadOf(flags);
   const settings = loadSettings(projectDirectory);
   return withLive(settings, async (live) => {
-    const { containers, machines = [] } = await answeringObjects(settings.prefix, live.docker);
+    const objects = await answeringObjects(settings.prefix, live.docker);
+    const { containers, machines = [] } = objects;
     if (containers.length === 0 && withoutLost(machines).every(({ problem }) => problem === undefined)) {
       console.error(noClusterMessage(settings));
       return statuses.noCluster;
     }
     const progress = openProgress(json ? process.stderr : process.stdout, process.stderr);
     try {
+      const refusal = await findRefusal('verify', settings.prefix, live.docker, objects);
+      if (refusal !== undefined) throw new AbandonedError(refusal);
       const verifying = withCancellation(async ({ end }) =>
         verifyCluster(live, { report: progressReport(progress), end, load, fresh }),
       );

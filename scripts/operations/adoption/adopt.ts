@@ -44,10 +44,10 @@ import { takeRemembered } from './remembered-settings.js';
 import { readStanding, type Standing } from './standing.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
-import { readClusterVersion, refuseNewerCluster } from '../shared/version.js';
+import { readClusterVersion } from '../shared/version.js';
 
 /**
- * Changes nothing in Docker. A failed attempt leaves the Terraform state as it was.
+ * Call it within enter(). Changes nothing in Docker. A failed attempt leaves the Terraform state as it was.
  *
  * @returns the review of the next deploy
  * @throws UserError when there is nothing to adopt, or the next deploy would delete data
@@ -57,7 +57,6 @@ export async function adopt(declared: ClusterSettings, engines: Engines, report:
   const docker = openDocker(engines);
   const standing = await readStanding(prefix, docker);
   if (standing.kind !== 'behind') await refuseKnown(prefix);
-  await refuseNewerCluster(prefix, docker);
   await refuseOwnStack(prefix, 'adopt', docker);
   takeRemembered(prefix, standing, report);
   let review!: Review;

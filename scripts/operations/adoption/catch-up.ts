@@ -9,12 +9,11 @@ import { readCluster } from '../../access/read.js';
 import { systemClock } from '../../lib/clock.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
 import { findUnmanaged } from '../../preflight/guards.js';
-import { withOperation } from '../../lib/operation.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { expectOwnStates } from '../../state/terraform-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import { withMachines } from '../machines/lock.js';
+import { withLocks } from '../entry/enter.js';
 import { takeRemembered } from './remembered-settings.js';
 import { isNewToFolder, readStanding, type Standing } from './standing.js';
 
@@ -96,9 +95,7 @@ export async function catchUpForPlan(given: ClusterSettings, tools: Tools): Prom
   const what = commandName('plan');
   // compared again, since a deploy may have ended in between
   const locked = async () => (await catchUpForDeploy(settings, tools)).settings;
-  return orWarning(settings, tools, async () =>
-    withOperation(prefix, what, async () => withMachines(prefix, what, locked, tools.docker)),
-  );
+  return orWarning(settings, tools, async () => withLocks({ prefix, what, docker: tools.docker }, locked));
 }
 
 async function compare(prefix: string, { docker }: Tools): Promise<Standing & { readonly isNewHere: boolean }> {

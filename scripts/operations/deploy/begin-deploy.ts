@@ -22,8 +22,9 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
   const docker = openDocker();
   const { expectAnswering, expectMarkedMayGo } = await import('../checks/expect-machines.js');
   await expectAnswering(prefix, docker);
-  const { refuseNewerCluster } = await import('../shared/version.js');
-  await refuseNewerCluster(prefix, docker);
+  // not enter(): cdktf has had the operation lock since before it synthesizes, and keeps it after this process
+  const { admit } = await import('../entry/enter.js');
+  await admit(begun, prefix, docker);
   if (begun === 'deploy') await expectMarkedMayGo(settings, docker);
   // What another operator's deploy is creating looks like a leftover. The first hook takes the lock again, for as long
   // as Terraform runs, which can outlive cdktf.

@@ -7,7 +7,6 @@ import { refuseWhileAttached } from '../../preflight/attached.js';
 import { forgetRecord, forgetSettings, isDeployUnfinished } from '../../state/deploy-record.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { findUnmanaged, listed, removalCommands } from '../../preflight/guards.js';
-import { withOperation } from '../../lib/operation.js';
 import { projectDirectory, removePrivateFile } from '../../lib/paths.js';
 import type { Progress } from '../../lib/progress.js';
 import { refuseWhileProtected } from '../../access/protection.js';
@@ -17,7 +16,7 @@ import { $ } from '../../lib/shell.js';
 import { expectOwnStates } from '../../state/terraform-state.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { openDocker, type Docker } from '../../access/docker.js';
-import { withMachines } from '../machines/lock.js';
+import { admit, withLocks } from '../entry/enter.js';
 import { refuseOwnStack } from '../checks/stack-kind.js';
 import { catchUpForDestroy } from '../adoption/catch-up.js';
 import { noteIn, progressIn } from './deploy-lines.js';
@@ -25,7 +24,6 @@ import { expectAnswering } from '../checks/expect-machines.js';
 import { removeLeftovers } from './sweep.js';
 import { whyUnreachable } from '../../access/engines.js';
 import { objectsOf, type RemovedObject } from '../shared/labelled-objects.js';
-import { refuseNewerCluster } from '../shared/version.js';
 
 export interface DestroyOptions {
   /** Confirms the removal of the objects found. @default - no confirmation is needed */
@@ -45,7 +43,8 @@ export async function destroyCluster(
   const docker = openDocker();
   await expectAnswering(settings.prefix, docker);
   const before = await objectsOf(settings.prefix, docker);
-  await refuseNewerCluster(settings.prefix, docker);
+  // before the question, during which no lock is held
+  await admit('destroy', settings.prefix, docker);
   await refuseWhileProtected(settings, docker);
   await refuseOwnStack(settings.prefix, 'destroy', docker);
   await refuseWhileAttached(settings.prefix, docker);
@@ -53,7 +52,7 @@ export async function destroyCluster(
   const what = commandName('destroy');
   const removal = async () =>
     remove(settings, before, { program, progress, docker, isConfirmed: confirmed !== undefined });
-  return withMachines(settings.prefix, what, async () => withOperation(settings.prefix, what, removal), docker);
+  return withLocks({ prefix: settings.prefix, what, docker }, removal);
 }
 
 interface RemovalTools {

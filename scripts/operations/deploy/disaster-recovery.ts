@@ -7,7 +7,6 @@ import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { inheritedSettings } from '../../state/archive-source.js';
 import { changeRecord, isDeployUnfinished } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
-import { refuseDuringDeploy, refuseDuringOperation } from '../../lib/operation.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Progress } from '../../lib/progress.js';
 import { exactTime, type RecoveryTarget } from '../backups/recovery-target.js';
@@ -19,7 +18,7 @@ import { findData } from '../backups/find-data.js';
 import { forgetLostCluster } from '../backups/pending-restore.js';
 import { findSource } from '../backups/restore-source.js';
 import { buildServer, expectRestorable } from '../backups/restore.js';
-import { refuseNewerCluster } from '../shared/version.js';
+import { admit, refuseWhileChanging } from '../entry/enter.js';
 
 /** @throws UserError, before anything is created if the cluster has data or the backup is not there; InterruptedError */
 export async function recoverFromDisaster(
@@ -35,14 +34,13 @@ export async function recoverFromDisaster(
   const report = progressReport(progress);
   const docker = openDocker();
   expectRestorable(moment, Date.now());
-  await refuseNewerCluster(prefix, docker);
+  await admit('restore', prefix, docker);
   // a resumed restore must have the same target, also after "10 minutes ago"
   const to = moment.kind === 'time' ? exactTime(moment) : given.to;
   const request = { ...given, to };
   // recorded as soon as there is known to be no data: whatever fails later, npm start then creates no empty cluster
   const recordEarly = () => {
-    refuseDuringOperation(prefix);
-    refuseDuringDeploy(prefix);
+    refuseWhileChanging(prefix);
     changeRecord(prefix, { restore: request });
   };
   if ((await docker.objects(prefix)).volumes.length === 0) recordEarly();

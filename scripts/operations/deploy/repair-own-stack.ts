@@ -24,7 +24,7 @@ const deadline = 60_000;
 
 /** @returns the status, which is healthy @throws UserError when a step fails, or the cluster needs a deploy */
 export async function repairOwnStack(report: Report): Promise<ClusterView> {
-  return changeCluster(commandName('start'), async ({ prefix, docker }) => repair(prefix, docker, report), {
+  return changeCluster('start', commandName('start'), async ({ prefix, docker }) => repair(prefix, docker, report), {
     stoppable: false,
   });
 }

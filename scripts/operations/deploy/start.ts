@@ -17,7 +17,6 @@ import {
 } from '../../state/deploy-record.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { findObstacles, findUnmanaged, listObjects } from '../../preflight/guards.js';
-import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
 import { programDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { $, required } from '../../lib/shell.js';
@@ -29,7 +28,7 @@ import { withDeployedLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { rebuildDeployedImage } from '../machines/build-image.js';
-import { withMachines } from '../machines/lock.js';
+import { enter, refuseWhileChanging } from '../entry/enter.js';
 import { expectAnswering, expectFitMachines, expectMarkedMayGo } from '../checks/expect-machines.js';
 import { reconcileAll } from '../reconcile/reconcile.js';
 import { repairRole } from '../reconcile/repairs.js';
@@ -39,7 +38,6 @@ import { sweepKilledDeploy } from './sweep-killed.js';
 import { removeLeftovers } from './sweep.js';
 import { onTheirEngines, whyUnreachable } from '../../access/engines.js';
 import { engineFix } from '../../access/docker-errors.js';
-import { refuseNewerCluster } from '../shared/version.js';
 
 export interface StartOptions {
   readonly report: Report;
@@ -71,8 +69,7 @@ export async function startCluster(given: ClusterSettings, options: StartOptions
 
 async function checkAndStart(given: ClusterSettings, options: Starting): Promise<ClusterView> {
   const { prefix } = given;
-  refuseDuringOperation(prefix);
-  refuseDuringDeploy(prefix);
+  refuseWhileChanging(prefix);
   if (given.hosts !== undefined) {
     const remarks = await options.report.step('the machines answer, and reach each other', async () => {
       await expectAnswering(prefix, openDocker());
@@ -80,8 +77,7 @@ async function checkAndStart(given: ClusterSettings, options: Starting): Promise
     });
     for (const remark of remarks) options.report.note(`warning: ${remark}`);
   }
-  return withMachines(prefix, commandName('start'), async () => {
-    await refuseNewerCluster(prefix, openDocker());
+  const prepare = async () => {
     const tools = { docker: openDocker(), report: options.report };
     const { settings, isLast, isNewHere } = await catchUpForDeploy(given, tools, { startsServers: true });
     const cluster = clusterOf(settings);
@@ -90,11 +86,12 @@ async function checkAndStart(given: ClusterSettings, options: Starting): Promise
     const hasDeployed = openDeployRecord(prefix).read() !== undefined;
     if (hasDeployed) await sweep(settings, isLast, options.report);
     const terraform = await preflight(settings, cluster, options.report);
-    return withOperation(prefix, commandName('start'), async () => {
+    return async () => {
       if (!hasDeployed) await sweep(settings, isLast, options.report);
       return startClusterLocked(settings, cluster, terraform, { ...options, isNewHere });
-    });
-  });
+    };
+  };
+  return enter('start', { prefix, what: commandName('start'), prepare }, async (deploy) => deploy());
 }
 
 function clusterOf(settings: ClusterSettings): HookCluster {

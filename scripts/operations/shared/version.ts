@@ -6,9 +6,9 @@ import { compareVersions, highestVersion, programVersion } from '../../../base/v
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { majority } from '../../../cluster/quorum.js';
-import type { Docker } from '../../access/docker.js';
+import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { readVolumeVersion, writeVolumeVersion, type VolumeVersion } from '../../access/server-versions.js';
-import { listServerVolumes } from '../../access/server-volumes.js';
+import { listServerVolumes, serverVolumes } from '../../access/server-volumes.js';
 import { changeRecord } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
@@ -16,8 +16,12 @@ import type { Report } from '../../lib/report.js';
 import { newerSentence } from '../../status/version.js';
 
 /** @returns undefined if no server has one @throws UserError if that is not known */
-export async function readClusterVersion(prefix: string, docker: Docker): Promise<string | undefined> {
-  const servers = await listServerVolumes(prefix, docker);
+export async function readClusterVersion(
+  prefix: string,
+  docker: Docker,
+  objects?: ClusterObjects,
+): Promise<string | undefined> {
+  const servers = objects === undefined ? await listServerVolumes(prefix, docker) : serverVolumes(prefix, objects);
   const quick = await Promise.all(servers.map(async (server) => readVolumeVersion(server, docker, true)));
   // any two majorities have a server in common
   if (versionsIn(quick).length >= majority(servers.length)) return highestVersion(versionsIn(quick));
@@ -26,8 +30,8 @@ export async function readClusterVersion(prefix: string, docker: Docker): Promis
 }
 
 /** Call before anything is changed. @throws UserError naming the version to get, or why none could be read */
-export async function refuseNewerCluster(prefix: string, docker: Docker): Promise<void> {
-  refuseNewer(prefix, await readClusterVersion(prefix, docker));
+export async function refuseNewerCluster(prefix: string, docker: Docker, objects?: ClusterObjects): Promise<void> {
+  refuseNewer(prefix, await readClusterVersion(prefix, docker, objects));
 }
 
 /**

@@ -31,7 +31,8 @@ export function transportOf(world: FakeWorld): Transport {
     },
     async list(prefix) {
       await world.arrive();
-      const { servers, cluster } = world.site(prefix);
+      const { servers, cluster, isDestroyed } = world.site(prefix);
+      if (isDestroyed) return { inspected: '[]', volumes: [], networks: [] };
       return {
         inspected: JSON.stringify(servers.filter(({ condition }) => condition !== 'removed').map(inspect)),
         volumes: servers.map(({ node }) => node.volume),

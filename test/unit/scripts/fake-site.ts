@@ -109,6 +109,8 @@ export class FakeSite {
   declaration: Declaration;
   readonly servers: readonly FakeServer[];
   primary: FakeServer | undefined;
+  /** Docker lists nothing of it. */
+  isDestroyed = false;
   /** The key of each Raft group that has had a primary. */
   readonly groups: string[] = [];
   members: number[] = [];

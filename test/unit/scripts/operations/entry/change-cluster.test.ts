@@ -10,6 +10,7 @@ const release = vi.hoisted(() => vi.fn<() => void>());
 vi.mock('../../../../../scripts/access/open.js', () => ({
   withLive: async (_settings: unknown, work: (live: object) => Promise<unknown>) => work({}),
 }));
+vi.mock('../../../../../scripts/access/docker.js', () => ({ openDocker: vi.fn(), answeringObjects: vi.fn() }));
 vi.mock('../../../../../scripts/operations/shared/version.js', () => ({ refuseNewerCluster: () => Promise.resolve() }));
 vi.mock('../../../../../scripts/operations/machines/hold-lock.js', () => ({
   holdCluster: () => Promise.resolve({ lost: new Promise(() => undefined), release }),
@@ -23,7 +24,7 @@ afterEach(() => {
 it('catches Ctrl-C until the lock is released, so that the outcome is reported', async () => {
   vi.stubEnv('PGRAFT_PREFIX', prefix);
   let isCaught = false;
-  const outcome = await changeCluster('switchover', (_live, { cancellation }) => {
+  const outcome = await changeCluster('start', 'npm start', (_live, { cancellation }) => {
     release.mockImplementation(() => {
       process.emit('SIGINT', 'SIGINT');
       isCaught = cancellation.end.aborted;

@@ -1,0 +1,92 @@
+/** The way into a command that changes a cluster: the locks in their one order, the version, and the mode. */
+import { answeringObjects, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
+import { readMode } from '../../access/mode.js';
+import { noCancellation, withCancellation, type Cancellation } from '../../lib/cancellation.js';
+import { unlessRefusal, UserError } from '../../lib/errors.js';
+import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
+import { lockMachines } from '../machines/lock.js';
+import { refuseNewerCluster } from '../shared/version.js';
+import { commandModes, refusalOf, type Command } from './command-modes.js';
+
+interface Entry<Prepared> {
+  readonly prefix: string;
+  /** The command line, shown by commands that find a lock taken. */
+  readonly what: string;
+  /** @default - the declared engines */
+  readonly docker?: Docker;
+  /** Whether the work handles Ctrl-C; otherwise Ctrl-C ends the process. @default false */
+  readonly stoppable?: boolean;
+  /** Runs between the two locks, for checks whose failure must leave no directory. @default - nothing does */
+  readonly prepare?: () => Promise<Prepared>;
+}
+
+type Work<T, Prepared> = (prepared: Prepared, cancellation: Cancellation) => Promise<T>;
+
+/** withLocks(), and admit() under the first lock. @throws as those do; nothing was changed */
+export async function enter<T, Prepared = undefined>(
+  command: Command,
+  entry: Entry<Prepared>,
+  work: Work<T, Prepared>,
+): Promise<T> {
+  const prepare = async () => {
+    await admit(command, entry.prefix, entry.docker ?? openDocker());
+    return (await entry.prepare?.()) as Prepared;
+  };
+  return withLocks({ ...entry, prepare }, work);
+}
+
+/**
+ * Runs `work` under the lock on the machines, and then this checkout's operation lock. That one comes last, because it
+ * creates the cluster's directory.
+ *
+ * @throws UserError naming the operation in progress, or the machines that do not answer
+ */
+export async function withLocks<T, Prepared = undefined>(
+  { prefix, what, docker, stoppable = false, prepare }: Entry<Prepared>,
+  work: Work<T, Prepared>,
+): Promise<T> {
+  // this needs no engine, and so answers at once
+  refuseDuringOperation(prefix);
+  const lock = await lockMachines(prefix, what, docker);
+  // The release takes a moment. A signal then, such as npm's copy of a Ctrl-C, must not hide the outcome.
+  const locked = async (cancellation: Cancellation) => {
+    try {
+      const prepared = (await prepare?.()) as Prepared;
+      return await withOperation(prefix, what, async () => work(prepared, cancellation));
+    } finally {
+      await lock.release();
+    }
+  };
+  return stoppable ? withCancellation(locked) : locked(noCancellation);
+}
+
+/** It creates no file. @throws UserError while a command or Terraform of this checkout changes the cluster */
+export function refuseWhileChanging(prefix: string): void {
+  refuseDuringOperation(prefix);
+  refuseDuringDeploy(prefix);
+}
+
+/** Call before anything is changed. @throws UserError if the cluster is newer, or `command` does not run in its mode */
+export async function admit(command: Command, prefix: string, docker: Docker): Promise<void> {
+  const objects = await answeringObjects(prefix, docker);
+  const [, refusal] = await Promise.all([
+    refuseNewerCluster(prefix, docker, objects),
+    findRefusal(command, prefix, docker, objects),
+  ]);
+  if (refusal !== undefined) throw new UserError(refusal);
+}
+
+/**
+ * Why `command` does not run in the cluster's mode. It asks nothing for a command that runs in every mode, and starts
+ * no temporary container. What cannot be read is left to the command, which can say more about it.
+ */
+export async function findRefusal(
+  command: Command,
+  prefix: string,
+  docker: Docker,
+  objects?: ClusterObjects,
+): Promise<string | undefined> {
+  if (Object.values(commandModes[command]).every((rule) => rule === 'run')) return undefined;
+  const reading = await readMode(prefix, docker, { objects, onlyRunning: true }).catch(unlessRefusal);
+  return refusalOf(command, prefix, reading ?? { mode: 'unknown', isHalfway: false, site: {} });
+}
