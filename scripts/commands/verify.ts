@@ -51,10 +51,10 @@ export async function run(): Promise<number> {
       console.error(noClusterMessage(settings));
       return statuses.noCluster;
     }
-    const progress = openProgress(json ? process.stderr : process.stdout, process.stderr);
     try {
       const refusal = await findRefusal('verify', settings.prefix, live.docker, objects);
       if (refusal !== undefined) throw new AbandonedError(refusal);
+      const progress = openProgress(json ? process.stderr : process.stdout, process.stderr);
       const verifying = withCancellation(async ({ end }) =>
         verifyCluster(live, { report: progressReport(progress), end, load, fresh }),
       );

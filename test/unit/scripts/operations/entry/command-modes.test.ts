@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command as Parser } from 'commander';
 import prettier from 'prettier';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { commands } from '../../../../../base/commands.mjs';
 import { modes, readMode, type Mode } from '../../../../../scripts/access/mode.js';
 import { recordFile } from '../../../../../scripts/access/server-records.js';
@@ -180,6 +180,18 @@ describe('a played cluster', () => {
       files.set(recordFile('site'), JSON.stringify({ name: 'site', revision: 1, value: 'of a later form' }));
     }
     expect((await type(world, west, 'switchover')).error).toContain('get pgraft-cluster 99.0.0 or newer');
+  });
+
+  it('leaves no spinner running when verify is refused at a terminal', async () => {
+    const { world, west } = twoSites();
+    const { isTTY } = process.stderr;
+    process.stderr.isTTY = true;
+    onTestFinished(() => {
+      process.stderr.isTTY = isTTY;
+    });
+    const [begun, ended] = [vi.spyOn(globalThis, 'setInterval'), vi.spyOn(globalThis, 'clearInterval')];
+    expect(await type(world, west, 'verify')).toMatchObject({ status: 3 });
+    expect(ended).toHaveBeenCalledTimes(begun.mock.calls.length);
   });
 
   it('gets no directory from a command whose preparation fails', async () => {
