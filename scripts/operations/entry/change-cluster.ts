@@ -6,6 +6,7 @@ import { projectDirectory } from '../../lib/paths.js';
 import { openReport, type Report } from '../../lib/report.js';
 import type { Cancellation } from '../../lib/cancellation.js';
 import { withLive, type Live } from '../../access/open.js';
+import { readSecrets, secretsPath } from '../../state/secrets.js';
 import type { Command } from './command-modes.js';
 import { enter, refuseWhileChanging } from './enter.js';
 
@@ -33,6 +34,8 @@ export async function changeCluster<T>(
   const { prefix } = settings;
   refuseWhileChanging(prefix);
   refuseDuringRollingUpdate(prefix);
+  // a file that cannot be read is named in every mode, before a refusal advises a command that would stop at it
+  readSecrets(secretsPath(prefix));
   return enter(command, { prefix, what, stoppable }, async (_, cancellation) =>
     withLive(settings, async (live) => work(live, { settings, report: openReport(), cancellation })),
   );

@@ -10,11 +10,13 @@ import { recordFile } from '../../../../../scripts/access/server-records.js';
 import { versionFile } from '../../../../../scripts/access/server-versions.js';
 import { siteRecord } from '../../../../../scripts/access/site.js';
 import { isRefusal } from '../../../../../scripts/lib/errors.js';
-import { clusterDirectory, projectDirectory } from '../../../../../scripts/lib/paths.js';
+import { clusterDirectory, projectDirectory, writePrivateFile } from '../../../../../scripts/lib/paths.js';
+import { changeCluster } from '../../../../../scripts/operations/entry/change-cluster.js';
 import { commandModes, refusalOf, type Command } from '../../../../../scripts/operations/entry/command-modes.js';
 import { admit, enter } from '../../../../../scripts/operations/entry/enter.js';
 import { withModesTable } from '../../../../../scripts/operations/entry/modes-table.js';
 import { beginFirstDeploy, changeRecord } from '../../../../../scripts/state/deploy-record.js';
+import { secretsPath } from '../../../../../scripts/state/secrets.js';
 import type { FakeSite } from '../../fake-site.js';
 import { FakeWorld } from '../../fake-world.js';
 import { recordOf, twoSites, type TwoSites } from '../sites/two-sites.js';
@@ -192,6 +194,16 @@ describe('a played cluster', () => {
     const [begun, ended] = [vi.spyOn(globalThis, 'setInterval'), vi.spyOn(globalThis, 'clearInterval')];
     expect(await type(world, west, 'verify')).toMatchObject({ status: 3 });
     expect(ended).toHaveBeenCalledTimes(begun.mock.calls.length);
+  });
+
+  it('that is absent still has a secrets file named that cannot be read', async () => {
+    const { world, east } = twoSites();
+    east.isDestroyed = true;
+    const work = async () => {
+      writePrivateFile(secretsPath('east'), '{');
+      return changeCluster('switchover', 'switchover', async () => Promise.resolve());
+    };
+    await expect(world.command(east, work)).rejects.toThrow('secrets.json is damaged');
   });
 
   it('gets no directory from a command whose preparation fails', async () => {
