@@ -39,7 +39,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
   return [
     ...machineWarnings(input),
     ...refusals.map((refusal) => refusalWarning(withoutCredentials(refusal), changes)),
-    ...obstacles.map((obstacle) => obstacleWarning(obstacle, facts.first)),
+    ...obstacles.map((obstacle) => obstacleWarning(obstacle, facts.first || isPassive)),
     ...(facts.first ? [] : weakenings(changes).map((text) => finding(text))),
     ...needsPrimary(changes.backups === undefined ? [] : keyWarnings(changes.backups).map((text) => finding(text))),
     ...restoreWarnings(input),
@@ -156,9 +156,12 @@ function uncheckedWarnings({ changes, situation, unchecked = [] }: ReviewInput, 
   ];
 }
 
-/** Only the first deploy and npm start check for conflicts in advance; otherwise Docker fails on them. */
-function obstacleWarning(obstacle: string, first: boolean): Finding {
-  return first
+/**
+ * Only the first deploy and npm start check for conflicts in advance; otherwise Docker fails on them. For a standby
+ * cluster, the command deploy stops at them too.
+ */
+function obstacleWarning(obstacle: string, refuses: boolean): Finding {
+  return refuses
     ? refused(`The deploy refuses: ${obstacle}.`)
     : finding(
         `In the way: ${obstacle}. ${commandName('start')} refuses that; plain cdktf deploy fails when that server's turn comes.`,

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { readCluster } from '../../../../scripts/access/read.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
+import { whyStop } from '../../../../scripts/plan/gate.js';
 import { review, type Review } from '../../../../scripts/plan/review.js';
 import type { ReviewInput } from '../../../../scripts/plan/situation.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
@@ -54,6 +55,11 @@ describe('the review of a standby cluster', () => {
       verdict: 'changes the standby cluster pgraft; its source is not touched.',
       unknown: unchecked,
     });
+  });
+
+  it('has the command deploy stop at a volume that is not its own', async () => {
+    const obstacles = ['there is a volume pgraft-replica3-data that does not belong to this cluster'];
+    expect(whyStop([await ofStandby({ ...deployed, nodes: 5 }, deployed, { obstacles })], false)?.status).toBe(1);
   });
 
   it('says that a rule refuses the deploy', async () => {
