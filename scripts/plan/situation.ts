@@ -65,6 +65,8 @@ export interface ReviewInput {
   readonly keepsPoolers?: boolean;
   /** What could make the deploy fail and was not checked; one sentence each. @default - everything was checked */
   readonly unchecked?: readonly string[];
+  /** Among `unchecked` is a rule of the hooks that was not applied, or got no answer. @default false */
+  readonly lacksRule?: boolean;
   /** The volumes that Docker refuses to delete. @default - not known, so the state is believed */
   readonly held?: readonly string[] | undefined;
   /** The plan deletes the cluster although the code declares it, as `terraform plan -destroy` does. @default false */

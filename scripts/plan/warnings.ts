@@ -76,8 +76,8 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
         'As things stand, the deploy fails at its end, where it writes the credentials.',
       ),
     ),
-    // without one, the store and the roles are never checked, and no deploy could be Safe
-    ...needsPrimary(uncheckedWarnings(input, facts)),
+    // without a primary, the store and the roles are never checked, and no deploy could be Safe
+    ...(isPassive && input.lacksRule !== true ? [] : uncheckedWarnings(input, facts)),
   ];
 }
 

@@ -47,7 +47,7 @@ export async function checkPlan(checked: Checked): Promise<Checks> {
   if (cluster === undefined) {
     const why = withDocker ? 'the plan was made with another version of pgraft-cluster, or from HCL' : takesDocker;
     const general = rules.filter(({ concerns }) => concerns === undefined);
-    return checksOf([{ unchecked: [uncheckedSentence(general, why)] }]);
+    return checksOf([{ unchecked: [uncheckedSentence(general, why)], lacksRule: true }]);
   }
   const marker = async () => Promise.resolve(changes.marker);
   const deploy = openPendingDeploy({ cluster, docker: openDocker(), deleted, marker });
@@ -122,7 +122,13 @@ async function checkWithDocker(deploy: PendingDeploy, { plan, changes, standalon
 function checksOf(found: readonly RuleFindings[]): Checks {
   const { unanswered, unchecked, remarks, ...rest } = allOf(found);
   const sentences = (texts: readonly string[]) => texts.map((text) => `${text}.`);
-  return { ...rest, obstacles: [], unchecked: [...unchecked, ...sentences(unanswered)], remarks: sentences(remarks) };
+  return {
+    ...rest,
+    obstacles: [],
+    unchecked: [...unchecked, ...sentences(unanswered)],
+    remarks: sentences(remarks),
+    ...(unanswered.length > 0 && { lacksRule: true }),
+  };
 }
 
 /** The hooks' trials that write to the store, or take the servers' ports. */

@@ -36,7 +36,8 @@ export interface Rule {
   readonly check: (deploy: PendingDeploy) => Promise<RuleFindings>;
 }
 
-export interface RuleFindings extends Partial<Findings>, Pick<ReviewInput, 'upgrade' | 'restore' | 'marked'> {
+export interface RuleFindings
+  extends Partial<Findings>, Pick<ReviewInput, 'upgrade' | 'restore' | 'marked' | 'lacksRule'> {
   /** What the deploy causes, and goes ahead with; in sentences. A review with one is Careful. */
   readonly warnings?: readonly string[];
   /** Conditions that the deploy does not cause. They change no verdict. */
@@ -61,6 +62,7 @@ export async function walkRules(rules: readonly Rule[], deploy: PendingDeploy, u
   };
   for (const rule of rules.filter(({ concerns }) => concerns?.(deploy.cluster) ?? true)) {
     let why = await whyNot(rule);
+    if (why !== undefined) found.push({ lacksRule: true });
     if (why === unbuilt && rule.withoutImage !== undefined) found.push({ unchecked: [rule.withoutImage] });
     else if (why !== undefined) skipped.set(why, [...(skipped.get(why) ?? []), rule]);
     else if (!rule.needs.includes('primary') || !isPassive(await deploy.site())) {

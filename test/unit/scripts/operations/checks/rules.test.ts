@@ -4,7 +4,7 @@ import { hookClusterVariable } from '../../../../../cluster/hook-input.js';
 import { writeIdentity } from '../../../../../scripts/access/identity.js';
 import { versionFile } from '../../../../../scripts/access/server-versions.js';
 import { siteRecord } from '../../../../../scripts/access/site.js';
-import { messageOf } from '../../../../../scripts/lib/errors.js';
+import { messageOf, UserError } from '../../../../../scripts/lib/errors.js';
 import { reviewsOf, type ReviewOptions } from '../../../../../scripts/operations/checks/plan-review.js';
 import { checkAndPrepareDeploy } from '../../../../../scripts/operations/checks/prepare-deploy.js';
 import { rules } from '../../../../../scripts/operations/checks/rules.js';
@@ -157,6 +157,18 @@ describe('a rule that is added to the table', () => {
     addRule({ check: async () => Promise.resolve({ unanswered: ['the calendar is silent'] }) });
     expect(await review()).toMatchObject({ outcome: 'unknown', unknown: ['the calendar is silent.'] });
     await expect(hooks()).rejects.toThrow('no server was changed: the calendar is silent; deploy again');
+  });
+
+  it.each<[string, Rule['check']]>([
+    ['gets no answer', async () => Promise.resolve({ unanswered: ['the calendar is silent'] })],
+    ['cannot be applied', async () => Promise.reject(new UserError('the calendar is silent'))],
+  ])('leaves the review of a standby cluster open too, if it %s', async (_, check) => {
+    const world = new FakeWorld();
+    const { hooks, review } = await edited(world, world.addStandby('pgraft', world.addCluster('east', { backup })));
+    expect((await review())?.level).toBe('safe');
+    addRule({ check });
+    expect(await review()).toMatchObject({ level: 'careful', outcome: 'unknown' });
+    await expect(hooks()).rejects.toThrow('the calendar is silent');
   });
 
   it('has its remark shown on both sides, and the review stays Safe', async () => {
