@@ -135,12 +135,12 @@ function checksOf(found: readonly RuleFindings[]): Checks {
 async function untriedByReview({ cluster, docker, ends, isTrialDue }: PendingDeploy): Promise<RuleFindings> {
   if (!(await isTrialDue())) return {};
   const store = 'Whether the backup store can be written to: only the deploy tries that.';
-  // the rule of the machines has found no port blocked
-  const ports = "Only the deploy tries the new machines' ports with something listening on them";
-  return {
-    unchecked: (await hasNewBucket(cluster, docker)) ? [store] : [],
-    remarks: (await ends()).some(({ isNew }) => isNew) ? [ports] : [],
-  };
+  // a firewall that rejects shows only once something listens
+  const ports = "Whether the new machines' ports can be reached: only the deploy listens on them.";
+  return allOf([
+    (await hasNewBucket(cluster, docker)) ? { unchecked: [store] } : {},
+    (await ends()).some(({ isNew }) => isNew) ? { unchecked: [ports], lacksRule: true } : {},
+  ]);
 }
 
 async function unbuiltCompanions({ cluster, docker }: PendingDeploy): Promise<string[]> {
