@@ -39,7 +39,8 @@ const mocking = matching(['unit'])
 /** Begun in this order before the other files of their group, so that none is left for the end: a fresh clone has no timings. */
 const longest = matching([
   ...inside('unit', 'node/sweeps scripts/sweeps'),
-  ...inside('unit', 'scripts/operations/sites scripts/operations/upgrade pooler/pgraft-pooler'),
+  ...inside('unit', 'scripts/operations/cutover scripts/operations/sites scripts/operations/upgrade'),
+  'unit/pooler/pgraft-pooler',
   ...inside('unit', 'node/checksums node/reinit node/rejoin node/clone node/last-resort'),
   'provider/go',
   // the first needs only the compilers, and the second has the image built meanwhile

@@ -98,11 +98,22 @@ export const table: readonly Row[] = [
     'cluster/upgrade-damaged cluster/upgrade-hints faults/verification/run-verify',
   ),
   feature(
-    ['scripts/catalog/*', 'scripts/operations/passwords/*', 'scripts/commands/rotate-password.ts'],
+    [
+      'scripts/catalog/*',
+      'scripts/operations/passwords/*',
+      'scripts/operations/shared/spread-passwords.ts',
+      'scripts/commands/rotate-password.ts',
+    ],
     'extension/server/catalog extension/server/catalog-extensions extension/server/catalog-packages extension/server/catalog-rights cluster/pooler-logins cluster/roles cluster/role-sessions cluster/team-secrets cluster/steps cluster/hardening hosts/roles',
   ),
   feature(
-    ['scripts/operations/tls/*', 'scripts/commands/rotate-tls.ts'],
+    [
+      'scripts/operations/tls/*',
+      'scripts/operations/shared/send-tls.ts',
+      'scripts/operations/backups/stored-authority.ts',
+      'scripts/lib/x509.ts',
+      'scripts/commands/rotate-tls.ts',
+    ],
     'cluster/tls cluster/clients/tls cluster/disaster/tls hosts/lifecycle hosts/encryption',
   ),
   feature(
@@ -116,7 +127,12 @@ export const table: readonly Row[] = [
     'cluster/sites hosts/promotion',
   ),
   feature(
-    ['scripts/operations/backups/*', 'scripts/commands/backup*.ts', 'scripts/commands/restore.ts'],
+    [
+      'scripts/operations/backups/*',
+      'scripts/operations/deploy/disaster-recovery.ts',
+      'scripts/commands/backup*.ts',
+      'scripts/commands/restore.ts',
+    ],
     'cluster/backups cluster/disaster cluster/last-wal cluster/lost-archive cluster/move-in/and-back cluster/recipients cluster/restore-database cluster/steps faults/backups hosts/move hosts/restore-database',
   ),
   {
