@@ -16,3 +16,9 @@ it('no package needs its install script', () => {
 it('brings tsx, which apps made from the released examples run without listing it', () => {
   expect(read('package.json')).toHaveProperty('dependencies.tsx');
 });
+
+/** Yarn and --legacy-peer-deps install no peers. */
+it("lists the peers of its dependencies, so that a user's app needs only ours", () => {
+  const { packages } = read('package-lock.json') as { packages: Record<string, { peer?: boolean; dev?: boolean }> };
+  expect(Object.keys(packages).filter((path) => packages[path]?.peer === true && !packages[path].dev)).toEqual([]);
+});
