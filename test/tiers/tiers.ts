@@ -12,7 +12,9 @@ const quick = ['unit', 'stack', 'extension/core', 'cluster/lifecycle'];
 /** Those among them that take ten seconds or more, and so are acceptance tests. */
 const slow = [
   ...inside('unit', 'node/sweeps scripts/sweeps pooler/pgraft-pooler setup/build support/changed'),
-  ...inside('unit/node', 'checksums tls'),
+  ...inside('unit/node', 'checksums clone data-directory last-resort reinit rejoin tls'),
+  ...inside('unit/scripts/operations', 'cutover upgrade/upgrade'),
+  ...inside('extension/core', 'codec policy_links snapshot'),
   ...inside('stack', 'hosts-review plan surface'),
 ];
 
