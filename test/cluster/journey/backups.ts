@@ -2,6 +2,7 @@
 import { expect } from 'vitest';
 import { outcomeOf } from '../../support/declared-roles.js';
 import { objectsWith } from '../../support/docker-objects.js';
+import { docker } from '../../support/shell.js';
 import { findLost, rangesQuery, type Range } from '../../support/write-record.js';
 import type { Step } from './step.js';
 
@@ -50,7 +51,10 @@ export const restoreCopy: Step = {
     const servers = await app.servers(copy);
     expect((await team.type(0, ['adopt'], ofCopy)).stdout).toContain('**No change**');
     expect(await app.servers(copy)).toEqual(servers);
-    await store.until(copy, async () => team.type(0, ['destroy', '--yes'], ofCopy));
+    // destroy refuses while the store is on its network, and a server that stops without the store waits a minute for it
+    await docker('stop', ...Object.keys(servers));
+    await store.leave(copy);
+    await team.type(0, ['destroy', '--yes'], ofCopy);
     expect(await objectsWith(`name=${copy}`)).toEqual([]);
   },
 };
