@@ -47,7 +47,7 @@ export class FirstFailure implements Reporter {
   onTestRunEnd(_: readonly TestModule[], [unhandled]: readonly SerializedError[]): void {
     const failure = this.#first ?? (unhandled && { where: 'outside the tests', error: unhandled, logs: () => '' });
     if (failure === undefined) return;
-    const report = reportOf(failure);
+    const report = reportOf(`first error: ${failure.where}`, failure.error, failure.logs());
     console.log(report);
     // for the summary of the scripts in .ci/, one of whose checks may be several runs
     const file = process.env['PGRAFT_TEST_FAILURE'];
@@ -58,6 +58,8 @@ export class FirstFailure implements Reporter {
     if (error === undefined) return;
     const module = task.type === 'module' ? task : task.module;
     const where = task.type === 'module' ? task.relativeModuleId : `${module.relativeModuleId} > ${task.fullName}`;
+    // Vitest prints errors only at the end, which a run that is cancelled or timed out never reaches
+    console.log(reportOf(`error in ${where}`, error));
     // read at the end, when both have arrived
     const logs = () => {
       const printed = this.#printed.get(task.id) ?? '';
@@ -67,11 +69,11 @@ export class FirstFailure implements Reporter {
   }
 }
 
-function reportOf({ where, error, logs }: Failure): string {
+function reportOf(heading: string, error: SerializedError, logs = ''): string {
   const { name = 'Error', message, diff, stacks = [] } = error;
   const frames = stacks.slice(0, framesOfError).map(({ file, line }) => `    at ${file}:${line}`);
   const said = [`${name}: ${message}`, ...(typeof diff === 'string' ? [diff] : [])].flatMap(bothEnds);
-  const lines = [`first error: ${where}`, ...said, ...frames, ...tailsOf(logs())];
+  const lines = [heading, ...said, ...frames, ...tailsOf(logs)];
   return lines.map((line) => (line.length > longestLine ? `${line.slice(0, longestLine)}…` : line)).join('\n');
 }
 

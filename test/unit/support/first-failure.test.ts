@@ -12,6 +12,13 @@ async function reported(tests: string) {
   return { ...ended, report: /^first error: [^]*/m.exec(ended.stdout)?.[0] ?? '' };
 }
 
+it('a run prints each error as it comes', async () => {
+  const { stdout } = await reported(`test.each(['a', 'b'])('%s', (name) => { throw new Error('no ' + name); });`);
+  const [beforeSummary] = stdout.split('Test Files');
+  for (const name of ['a', 'b'])
+    expect(beforeSummary).toContain(`error in one.test.mjs > ${name}\nError: no ${name}\n`);
+});
+
 describe('the end of a run', () => {
   it("has the first error and the end of each of its servers' logs, however much was said", async () => {
     const { report, read } = await reported(`
