@@ -9,7 +9,7 @@ import type { Depth } from '../support/depth.js';
 /** What `npm test` runs. It needs neither Go nor the history of git. */
 const quick = ['unit', 'stack', 'extension/core', 'cluster/lifecycle'];
 
-/** Those among them that take ten seconds or more, and so are acceptance tests. */
+/** The slowest of those. They are acceptance tests, so that `npm test` stays at a few minutes. */
 const slow = [
   ...inside('unit', 'node/sweeps scripts/sweeps pooler/pgraft-pooler setup/build support/changed'),
   ...inside('unit/node', 'checksums clone data-directory last-resort reinit rejoin tls'),
