@@ -5,8 +5,7 @@ import { newestVersion, oldestVersion } from '../../cluster/postgres-version.js'
 import { volumeName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
 import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
-import { volumeDirectory } from './server-facts.js';
-import { attempt, inVolume, serverVolumes, type ServerVolume } from './server-volumes.js';
+import { attempt, readVolume, serverVolumes, type ServerVolume } from './server-volumes.js';
 
 export interface DataVersion extends Pick<ServerVolume, 'id' | 'volume'> {
   /** Undefined if it has no data, or cannot be read. */
@@ -18,13 +17,6 @@ export interface DataVersion extends Pick<ServerVolume, 'id' | 'volume'> {
   /** Why it cannot be read. @default - it can */
   readonly problem?: string;
 }
-
-// The commit is asked for last, so that one which comes meanwhile is seen.
-const script = `cd ${volumeDirectory} || exit
-! test -e ${oldestVersion}/main/PG_VERSION || echo old
-sed 's/^/marked /' ${newestVersion}/upgrade/marked 2>/dev/null
-! test -e ${newestVersion}/upgrade/ready || echo ready
-! test -e ${newestVersion}/main || echo new`;
 
 export function hasNewerImage({ containers }: Pick<ClusterObjects, 'containers'>): boolean {
   return containers.some(({ image = '' }) => versionOfImage(image) !== oldestVersion);
@@ -46,7 +38,7 @@ export async function readDataVersions(
 
 async function readOne(server: ServerVolume, docker: Docker): Promise<DataVersion> {
   const { id, volume } = server;
-  const outcome = await attempt(inVolume(server, ['-c', script], 'ro', docker));
+  const outcome = await attempt(readVolume(server, 'dataVersion', docker));
   if (!outcome.ok) return { id, volume, version: undefined, problem: outcome.problem };
   const lines = outcome.stdout.split('\n');
   if (lines.includes('new')) return { id, volume, version: newestVersion };

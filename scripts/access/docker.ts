@@ -23,7 +23,6 @@ import { creatingCommand } from '../lib/own-stack.js';
 import { declaredMachines } from './declared-machines.js';
 import { backupFolderFix } from './backup-folder.js';
 import { UnreachableError, type DockerOutcome } from './docker-errors.js';
-import type { RawListing } from './engine-api.js';
 import { dockerOn, type Engine } from './engine.js';
 import { lostText, onlyEngines, onTheirEngines, openEngines, type Engines } from './engines.js';
 import type { RunOptions } from './transport.js';
@@ -239,13 +238,6 @@ export async function listCluster(prefix: string, { engines, machines }: Engines
 }
 
 async function objectsOn(engine: Engine, prefix: string): Promise<ClusterObjects> {
-  const { inspected: json, volumes, networks } = (await engine.list(prefix)) ?? (await listOn(engine, prefix));
-  const ids = new Map(networks.map(([name = '', id = '']) => [name, id]));
-  const own = networks.filter(([, , cluster]) => cluster === prefix).map(([name = '']) => name);
-  return { ...readContainers(json, ids, engine.machine?.id), volumes, networks: own };
-}
-
-async function listOn(engine: Engine, prefix: string): Promise<RawListing> {
   const filter = ['--filter', `label=${clusterLabel}=${prefix}`];
   const [containers, volumes, networks] = await Promise.all([
     engine.rows(['container', 'ls', '--all', '--quiet', '--no-trunc', ...filter]),
@@ -254,7 +246,9 @@ async function listOn(engine: Engine, prefix: string): Promise<RawListing> {
     engine.rows(['network', 'ls', '--no-trunc', '--format', `{{.Name}}\t{{.ID}}\t{{.Label "${clusterLabel}"}}`]),
   ]);
   const json = containers.length === 0 ? '[]' : await engine.inspect(containers.flat());
-  return { inspected: json, volumes: volumes.flat(), networks };
+  const ids = new Map(networks.map(([name = '', id = '']) => [name, id]));
+  const own = networks.filter(([, , cluster]) => cluster === prefix).map(([name = '']) => name);
+  return { ...readContainers(json, ids, engine.machine?.id), volumes: volumes.flat(), networks: own };
 }
 
 const binding = z.object({ HostIp: z.string(), HostPort: z.string() });

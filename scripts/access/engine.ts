@@ -9,6 +9,7 @@ import type { Endpoint } from '../../cluster/endpoints.js';
 import type { Machine } from '../../cluster/hosts.js';
 import { waitForExit } from '../lib/command.js';
 import { UserError, type InterruptedError } from '../lib/errors.js';
+import { mayChange, shared } from '../lib/one-reading.js';
 import { outcomeOf, required } from '../lib/shell.js';
 import {
   dockerAt,
@@ -19,7 +20,6 @@ import {
   UnreachableError,
   type DockerOutcome,
 } from './docker-errors.js';
-import type { RawListing } from './engine-api.js';
 import { runArguments, type TemporaryContainer } from './temporary-container.js';
 import type { RunOptions, Transport } from './transport.js';
 
@@ -82,7 +82,8 @@ export class Engine {
   /** Runs `docker <args>`. @param what names the command in a problem */
   async run(args: readonly string[], options: RunOptions, what = 'docker'): Promise<DockerOutcome> {
     const deadline = deadlineOn(this, options.deadline);
-    const ended = await this.transport.run(args, { ...options, deadline });
+    const subject = args[0] === 'exec' ? 'servers' : 'engines';
+    const ended = await mayChange(subject, async () => this.transport.run(args, { ...options, deadline }));
     const outcome = outcomeOf(ended, what, deadline);
     if (outcome.ok) return outcome;
     const isExitUnknown = ended.exitCode === unknownExitCode && ended.stderr.trim() === '';
@@ -94,7 +95,9 @@ export class Engine {
 
   /** Starts `docker <args>` with pipes, and leaves its end to the caller. */
   spawn(args: readonly string[], { detached = false } = {}): ChildProcessWithoutNullStreams {
-    return this.transport.spawn(args, { stdio: 'pipe', detached }) as ChildProcessWithoutNullStreams;
+    const child = this.transport.spawn(args, { stdio: 'pipe', detached }) as ChildProcessWithoutNullStreams;
+    void mayChange('engines', async () => new Promise((resolve) => child.once('exit', resolve)));
+    return child;
   }
 
   /** Begins to connect to a published port. */
@@ -121,11 +124,6 @@ export class Engine {
       .split('\n')
       .filter((line) => line !== '')
       .map((line) => line.split('\t'));
-  }
-
-  /** See Transport. */
-  async list(prefix: string): Promise<RawListing | undefined> {
-    return this.transport.list?.(prefix);
   }
 
   /** The JSON of `docker container inspect`, without the containers that the engine says are gone. */
@@ -225,8 +223,10 @@ export class Engine {
 
   /** @throws UnreachableError at any failure but an absence that the caller expects */
   private async query(args: readonly string[], { mayBeAbsent = false } = {}): Promise<DockerOutcome> {
-    const outcome = await this.run(args, { deadline: deadlines.query });
-    if (outcome.ok || (mayBeAbsent && outcome.failure === 'absent')) return outcome;
-    throw new UnreachableError(silence(this.name, outcome.problem));
+    return shared('engines', [this.name, ...args].join(' '), async () => {
+      const outcome = await this.run(args, { deadline: deadlines.query });
+      if (outcome.ok || (mayBeAbsent && outcome.failure === 'absent')) return outcome;
+      throw new UnreachableError(silence(this.name, outcome.problem));
+    });
   }
 }

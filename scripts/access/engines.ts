@@ -3,9 +3,8 @@ import type { Endpoint } from '../../cluster/endpoints.js';
 import { isActive, isLost, machineIdOf, machineName, type Machine } from '../../cluster/hosts.js';
 import { declaredMachines } from './declared-machines.js';
 import { Engine } from './engine.js';
-import { localWay } from './local-way.js';
 import { absentTransport, sshTransport } from './ssh-transport.js';
-import type { Transport } from './transport.js';
+import { localTransport, type Transport } from './transport.js';
 
 export interface Engines {
   /** The first also does the work that belongs to no server. Those of leaving machines come last; lost ones have none. */
@@ -27,7 +26,7 @@ export function openEngines(engine?: Engine): Engines {
 
 /** The engine of this machine, whether or not the cluster runs on it. */
 export function localEngine(): Engine {
-  return new Engine('Docker', localWay());
+  return new Engine('Docker', localTransport());
 }
 
 /** Nothing is started before an engine is used. @param machines undefined for a cluster on the local engine */

@@ -1,6 +1,6 @@
 /** What one server holds of the cluster's secrets. One shell reads it all, with the images of all releases. */
 import * as z from 'zod';
-import { volumeDirectory } from './server-facts.js';
+import { volumeDirectory } from './image/paths.js';
 import type { RecordKind } from './server-records.js';
 import { asSuperuser, sessionOptions } from './sql.js';
 
@@ -71,11 +71,11 @@ const rolesQuery = `select pg_catalog.json_build_object('isStandby', pg_catalog.
 const roles = z.object({ isStandby: z.boolean(), verifiers: z.record(z.string(), z.string()) });
 
 /** For `docker exec`. @param withVerifiers takes 5 s if PostgreSQL hangs */
-export function readingCommand(withVerifiers: boolean, volume = volumeDirectory): string[] {
+export function secretsCommand(withVerifiers: boolean, volume = volumeDirectory): string[] {
   return ['sh', '-c', script, 'sh', volume, sessionOptions, withVerifiers ? rolesQuery : ''];
 }
 
-/** @param output of readingCommand() */
+/** @param output of secretsCommand() */
 export function parseHeld(container: string, output: string): HeldSecrets {
   const found = new Map(
     output.split('\n').map((line) => {

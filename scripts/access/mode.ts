@@ -6,7 +6,8 @@ import { majority } from '../../cluster/quorum.js';
 import { SettingsError } from '../../cluster/settings/checks.js';
 import { projectDirectory } from '../lib/paths.js';
 import { answeringObjects, type Docker } from './docker.js';
-import { ifMajority, readServerRecords, type Mark, type RecordReading } from './server-records.js';
+import type { Mark } from './image/volume-reading.js';
+import { ifMajority, readServerRecords, type RecordReading } from './server-records.js';
 import { serverVolumes } from './server-volumes.js';
 import { siteRecord, type Site } from './site.js';
 

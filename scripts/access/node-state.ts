@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
 import type { Docker } from './docker.js';
 import { readFollowFacts, type FollowFacts } from './follow-facts.js';
+import { onlyReading } from '../lib/one-reading.js';
 
 const schema = z.object({
   data: z.enum(['none', 'present']),
@@ -57,7 +58,7 @@ function legacyReason({ phase, message }: AnsweredState): NodeState['reason'] {
  * @throws UserError only when Docker itself does not answer
  */
 export async function askState(docker: Docker, container: string, deadline = 30_000): Promise<NodeAnswer> {
-  const outcome = await docker.exec(container, ['pgraft-node', 'state'], { deadline });
+  const outcome = await onlyReading(async () => docker.exec(container, ['pgraft-node', 'state'], { deadline }));
   if (!outcome.ok) return { asked: false, problem: outcome.problem };
   return readState(outcome.stdout);
 }

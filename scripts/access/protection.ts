@@ -16,9 +16,6 @@ export const holderLabels = {
   ports: 'pgraft.ports',
 } as const;
 
-/** A file in each server's volume while the cluster is protected. It lets any checkout notice that holders are gone. */
-export const protectionMarker = '/var/lib/postgresql/cluster/protected';
-
 export interface Holder {
   readonly container: string;
   readonly prefix: string;

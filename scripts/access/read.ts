@@ -11,6 +11,7 @@ import type { Sql } from './sql.js';
 import { whyBusy, type ClusterView, type DockerView, type MemberView, type NodeView } from './view.js';
 import type { Clock } from '../lib/clock.js';
 import { creatingCommand } from '../lib/own-stack.js';
+import { onlyReading } from '../lib/one-reading.js';
 
 export interface Sources {
   readonly prefix: string;
@@ -49,7 +50,9 @@ export async function readCluster(sources: Sources, reading: Reading = {}): Prom
   const silent = machines?.filter(({ problem }) => problem !== undefined) ?? [];
   const unknown = silent.filter(({ state }) => state === 'active').map(({ id }) => id);
   if (containers.length + withoutContainer.length + unknown.length === 0) return undefined;
-  const read = await Promise.all(containers.map(async (container) => readServer(sources, container, reading)));
+  const read = await onlyReading(async () =>
+    Promise.all(containers.map(async (container) => readServer(sources, container, reading))),
+  );
   const members = membersOf(read);
   const known = new Set([...containers.map(({ node }) => node), ...withoutContainer, ...unknown]);
   const alsoMissing = members.map(({ id }) => id).filter((id) => !known.has(id));

@@ -7,8 +7,9 @@ import { UserError } from '../lib/errors.js';
 import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../state/secrets.js';
 import { chooseSecrets, SecretsLostError, type ChosenSecrets } from './choose-secrets.js';
 import { answeringObjects, type Docker } from './docker.js';
-import { parseHeld, readingCommand, type HeldSecrets } from './held-secrets.js';
-import { inVolume, serverVolumes } from './server-volumes.js';
+import { parseHeld, type HeldSecrets } from './held-secrets.js';
+import { readPart } from './image/volume-reading.js';
+import { readVolume, serverVolumes } from './server-volumes.js';
 
 export interface Patience {
   /** Milliseconds for each command in a container. */
@@ -59,9 +60,9 @@ async function askServers(docker: Docker, prefix: string, patience: Patience) {
   const { containers, machines = [] } = objects;
   const doubts = withoutLost(machines).flatMap(({ problem }) => problem ?? []);
   const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-  const command = readingCommand(withVerifiers);
+  const part = withVerifiers ? 'secretsAndVerifiers' : 'secrets';
   const outcomes = await Promise.all(
-    running.map(async (container) => ({ container, ...(await docker.exec(container, command, { deadline })) })),
+    running.map(async (container) => ({ container, ...(await readPart(docker, container, part, { deadline })) })),
   );
   const held = outcomes.flatMap(({ container, ok, stdout }) => (ok ? [parseHeld(container, stdout)] : []));
   const hasAnswered = (name: string) => held.some(({ container }) => container === name);
@@ -70,7 +71,7 @@ async function askServers(docker: Docker, prefix: string, patience: Patience) {
     const reads = serverVolumes(prefix, objects, image).map(async (server) => {
       const name = containerName(prefix, server.id);
       if (volumes === 'all' ? hasAnswered(name) : !failed.some(({ container }) => container === name)) return [];
-      const outcome = await inVolume({ ...server, container: undefined }, readingCommand(false).slice(1), 'ro', docker);
+      const outcome = await readVolume({ ...server, container: undefined }, 'secrets', docker);
       return outcome?.ok === true ? [parseHeld(name, outcome.stdout)] : [];
     });
     held.push(...(await Promise.all(reads)).flat());

@@ -5,6 +5,7 @@ import { commandName } from '../../base/commands.mjs';
 import { UserError } from '../lib/errors.js';
 import { answeringObjects, type Docker } from './docker.js';
 import { UnreachableError } from './docker-errors.js';
+import { readPart } from './image/volume-reading.js';
 
 const storedSchema = z.object({ revision: z.int(), policy: accessPolicySchema });
 
@@ -63,10 +64,7 @@ export async function readAccess(prefix: string, docker: Docker): Promise<Access
 
 async function ask(container: string, docker: Docker, end: AbortSignal): Promise<HeldAccess | string> {
   try {
-    const { ok, stdout, problem } = await docker.exec(container, ['pgraft-node', 'access', 'show'], {
-      deadline: deadlines.answer,
-      end,
-    });
+    const { ok, stdout, problem } = await readPart(docker, container, 'access', { deadline: deadlines.answer, end });
     // a server of a version without rules does not know the command
     if (!ok && !problem.includes("unknown command 'access'")) return `${container}: ${problem}`;
     const text = stdout.replace(/^closed\n/, '');

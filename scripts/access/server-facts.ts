@@ -3,11 +3,10 @@ import pg from 'pg';
 import * as z from 'zod';
 import { askServer, type Answer } from './ask-server.js';
 import type { Docker } from './docker.js';
+import { volumeDirectory } from './image/paths.js';
 import { overflowedJson, overflowedSchema } from './overflowed.js';
 import { slotHasItsWal } from './slot-wal.js';
-
-/** Where a server's volume is mounted; everything else is gone with the container. */
-export const volumeDirectory = '/var/lib/postgresql';
+import { onlyReading } from '../lib/one-reading.js';
 
 const schema = z.object({
   standby: z.boolean(),
@@ -122,7 +121,8 @@ export async function readServerFacts(
     Object.keys(tried).length === 0 ? '' : trial(tried),
     facts,
   ];
-  const answer = await askServer(docker, container, `${script.join('\n')}\n`);
+  // a reload changes nothing in the volume
+  const answer = await onlyReading(async () => askServer(docker, container, `${script.join('\n')}\n`));
   if (!answer.ok) return answer;
   try {
     return { ok: true, value: schema.parse(JSON.parse(answer.value)) };

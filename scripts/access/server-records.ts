@@ -9,40 +9,16 @@
 import * as z from 'zod';
 import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
-import { newestVersion } from '../../cluster/postgres-version.js';
 import { UserError } from '../lib/errors.js';
 import type { DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
-import { volumeDirectory } from './server-facts.js';
-import { attempt, inContainer, inVolume, serverVolumes, type ServerVolume } from './server-volumes.js';
-
-/** Outside the data directory, so that a clone or a rewind keeps it. */
-const directory = `${volumeDirectory}/cluster/records`;
+import { recordFile } from './image/paths.js';
+import { configured, marks, type Mark } from './image/volume-reading.js';
+import { attempt, changeVolume, readRunning, readVolume, serverVolumes, type ServerVolume } from './server-volumes.js';
 
 /** Milliseconds for the servers beyond a majority. One may have a newer copy, from a write that has failed. */
 const grace = 2_000;
 
-/** The line of a volume that has the cluster's secrets. */
-const configured = 'configured';
-
-/**
- * The conditions under which a server keeps out of its Raft group: follow.sh, demotion.sh and upgrade.sh of
- * images/server/node. They are read with the records, so that a cluster's mode costs no further command.
- */
-const markTests = {
-  following: 'test -e "${1%/*}/follow/source"',
-  demoted: 'test -e "${1%/*}/demoted"',
-  upgrade: `test -e "\${1%/*/*}/${newestVersion}/upgrade/marked" && ! test -e "\${1%/*/*}/${newestVersion}/main"`,
-};
-
-export type Mark = keyof typeof markTests;
-
-const marks = Object.keys(markTests) as Mark[];
-
-const reading =
-  marks.map((mark) => `if ${markTests[mark]}; then echo ${mark}; fi; `).join('') +
-  `! test -s "\${1%/*}/raft.key" || echo ${configured}; ` +
-  'for file in "$1"/*.json; do ! test -e "$file" || { cat "$file" && echo; } || exit; done';
 // the size tells a whole input from one that ended because the connection did
 const writing =
   'umask 077 && mkdir -p "${1%/*}" && new="$1.$$" && cat >"$new" && test "$(wc -c <"$new")" -eq "$2" && ' +
@@ -178,7 +154,7 @@ async function survey(
   const volumes = serverVolumes(prefix, objects);
   // a machine without a volume may have lost one that was in a majority
   const needed = majority(Math.max(volumes.length + silent.length, machines.length));
-  const quick = await readRunning(volumes, docker, wanted === 'majority' ? needed : volumes.length);
+  const quick = await readQuickly(volumes, docker, wanted === 'majority' ? needed : volumes.length);
   const servers =
     options.onlyRunning === true || (wanted === 'majority' && quick.filter(hasCopies).length >= needed)
       ? quick
@@ -193,7 +169,7 @@ async function survey(
 }
 
 /** Once `enough` servers have given their copies, one that hangs is not waited for. */
-async function readRunning(volumes: readonly ServerVolume[], docker: Docker, enough: number): Promise<Holdings[]> {
+async function readQuickly(volumes: readonly ServerVolume[], docker: Docker, enough: number): Promise<Holdings[]> {
   const rest = new AbortController();
   let answers = 0;
   return Promise.all(
@@ -216,9 +192,8 @@ async function read(
 ): Promise<Holdings> {
   // its container has failed already, and one that hangs is not waited for again
   const server = { id, volume, container: where === 'running' ? container : undefined, images };
-  const args = ['-c', reading, 'sh', directory];
   const outcome = await attempt(
-    where === 'running' ? inContainer(server, args, docker, undefined, end) : inVolume(server, args, 'ro', docker),
+    where === 'running' ? readRunning(server, 'records', docker, end) : readVolume(server, 'records', docker),
   );
   if (!outcome.ok) return { ...server, problem: outcome.problem, ...(outcome.failure && { failure: outcome.failure }) };
   const lines = outcome.stdout.split('\n');
@@ -240,7 +215,7 @@ async function distribute(found: Survey, copies: readonly Copy[], docker: Docker
     const input = JSON.stringify(one);
     if (copiesOf(server).some((own) => JSON.stringify(own) === input)) return [];
     const args = ['-c', writing, 'sh', recordFile(one.name), String(Buffer.byteLength(input))];
-    const { ok, problem } = await attempt(inVolume(server, args, 'rw', docker, input));
+    const { ok, problem } = await attempt(changeVolume(server, args, docker, input));
     return ok ? [] : problemOf({ ...server, problem });
   };
   const fill = async (server: Holdings) =>
@@ -280,8 +255,4 @@ function hasCopies(server: Holdings): boolean {
 
 function problemOf(server: Holdings): string[] {
   return 'problem' in server ? [`volume ${server.volume}: ${server.problem}`] : [];
-}
-
-export function recordFile(name: string): string {
-  return `${directory}/${name}.json`;
 }

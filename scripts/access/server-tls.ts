@@ -4,6 +4,7 @@ import { certificatesIn, newestOf, pemOf } from '../../cluster/certificates.js';
 import { readServerLines, readTls, stageOf, stages, writeTls, type TlsState } from '../state/tls-state.js';
 import { answeringObjects, type Docker } from './docker.js';
 import { isUnanswered, UnreachableError } from './docker-errors.js';
+import { readPart } from './image/volume-reading.js';
 import { servedCertificate } from './served-certificate.js';
 
 export interface FoundTls {
@@ -66,7 +67,7 @@ async function runningServers(prefix: string, docker: Docker): Promise<string[]>
 
 async function ask(server: string, docker: Docker, deadline: number): Promise<Answer> {
   try {
-    const outcome = await docker.exec(server, ['pgraft-node', 'secret', 'tls'], { deadline });
+    const outcome = await readPart(docker, server, 'tls', { deadline });
     const { ok, stdout, problem, failure } = outcome;
     if (failure !== undefined || isUnanswered(outcome)) return { silent: `${server}: ${problem}` };
     // a server of a version without TLS does not know the name

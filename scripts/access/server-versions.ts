@@ -6,13 +6,9 @@ import { isVersion } from '../../base/version.mjs';
 import { cut } from '../lib/command-line.js';
 import { isMountFailure } from './docker-errors.js';
 import type { Docker } from './docker.js';
-import { volumeDirectory } from './server-facts.js';
-import { inContainer, inVolume, noImage, type ServerVolume } from './server-volumes.js';
+import { versionFile } from './image/paths.js';
+import { changeVolume, readRunning, readVolume, noImage, type ServerVolume } from './server-volumes.js';
 
-/** Outside the data directory, so that a clone or a rewind keeps it. pgraft_get_cluster_version() reads it too. */
-export const versionFile = `${volumeDirectory}/cluster/version`;
-
-const reading = '! test -e "$1" || cat "$1"';
 const writing =
   'umask 077 && mkdir -p "${1%/*}" && echo "$2" >"$1.new" && sync "$1.new" && mv "$1.new" "$1" && sync "${1%/*}"';
 
@@ -41,8 +37,7 @@ export async function readVolumeVersion(
   docker: Docker,
   onlyRunning = false,
 ): Promise<VolumeVersion> {
-  const args = ['-c', reading, 'sh', versionFile];
-  const outcome = onlyRunning ? await inContainer(server, args, docker) : await inVolume(server, args, 'ro', docker);
+  const outcome = await (onlyRunning ? readRunning : readVolume)(server, 'version', docker);
   if (outcome === undefined && onlyRunning) return { ...server, known: false, problem: 'its server does not run' };
   if (outcome === undefined) return { ...server, known: false, problem: noImage, isUnusable: true };
   if (!outcome.ok) return { ...server, known: false, problem: outcome.problem, isUnusable: isMountFailure(outcome) };
@@ -59,7 +54,7 @@ export async function writeVolumeVersion(
   version: string,
   docker: Docker,
 ): Promise<string | undefined> {
-  const outcome = await inVolume(server, ['-c', writing, 'sh', versionFile, version], 'rw', docker);
+  const outcome = await changeVolume(server, ['-c', writing, 'sh', versionFile, version], docker);
   if (outcome === undefined) return noImage;
   return outcome.ok ? undefined : outcome.problem;
 }

@@ -2,10 +2,12 @@
 import { latestImage } from '../../cluster/image-tag.js';
 import { postgresVersions } from '../../cluster/postgres-version.js';
 import { maximumNodes, volumeName } from '../../cluster/topology.js';
+import { onlyReading } from '../lib/one-reading.js';
 import { UnreachableError, type DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
 import type { Engine } from './engine.js';
-import { volumeDirectory } from './server-facts.js';
+import { volumeDirectory } from './image/paths.js';
+import { partCommands, readPart, type Part } from './image/volume-reading.js';
 
 /** Milliseconds. A server that hangs must not hold up a switchover for long. */
 const deadlines = { running: 15_000, temporary: 60_000 };
@@ -40,26 +42,46 @@ export function serverVolumes(prefix: string, { containers, volumes }: ClusterOb
 
 export const noImage = 'its engine has no image of the servers';
 
-export async function inContainer(
+/** Undefined if the server does not run. */
+export async function readRunning(
   { container }: ServerVolume,
-  args: readonly string[],
+  part: Part,
   docker: Docker,
-  input?: string,
   end?: AbortSignal,
 ): Promise<DockerOutcome | undefined> {
   if (container?.status !== 'running') return undefined;
-  return docker.exec(container.container, ['sh', ...args], { deadline: deadlines.running, input, end });
+  return readPart(docker, container.container, part, { deadline: deadlines.running, end });
 }
 
 /** Undefined if nothing can run there. */
-export async function inVolume(
+export async function readVolume(server: ServerVolume, part: Part, docker: Docker): Promise<DockerOutcome | undefined> {
+  const own = await readRunning(server, part, docker);
+  return onlyReading(async () => orTemporary(own, server, partCommands[part].slice(1), 'ro', docker));
+}
+
+/** Undefined if nothing can run there. @param command the arguments of `sh` */
+export async function changeVolume(
+  server: ServerVolume,
+  command: readonly string[],
+  docker: Docker,
+  input?: string,
+): Promise<DockerOutcome | undefined> {
+  const { container } = server;
+  const own =
+    container?.status === 'running'
+      ? await docker.exec(container.container, ['sh', ...command], { deadline: deadlines.running, input })
+      : undefined;
+  return orTemporary(own, server, command, 'rw', docker, input);
+}
+
+async function orTemporary(
+  own: DockerOutcome | undefined,
   server: ServerVolume,
   command: readonly string[],
   mode: 'ro' | 'rw',
   docker: Docker,
   input?: string,
 ): Promise<DockerOutcome | undefined> {
-  const own = await inContainer(server, command, docker, input);
   // without `failure` the command has run, and another container would fare no better
   if (own !== undefined && own.failure === undefined) return own;
   const engine = docker.engineOf(server.volume);

@@ -1,9 +1,8 @@
-/** The way to an engine and its machine. No other module starts `docker`, and only engine-api.ts and those for SSH open connections too. */
+/** The way to an engine and its machine. No other module starts `docker`, and only those for SSH open connections too. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { $, killCommand, type Ended, type Outcome, type Shell } from '../lib/shell.js';
-import type { RawListing } from './engine-api.js';
 
 export interface RunOptions {
   /** Milliseconds, after which docker is killed. */
@@ -27,8 +26,6 @@ export interface Transport {
   spawn(args: readonly string[], options: Pick<SpawnOptions, 'stdio' | 'detached'>): ChildProcess;
   /** Begins to connect to a port that the engine's machine publishes. */
   connect(endpoint: Endpoint): Socket;
-  /** A cheaper way to a cluster's objects, which may give none. @default - docker is asked */
-  list?(prefix: string): Promise<RawListing | undefined>;
   /** Prepares the way, which spawn() cannot wait for. @default - there is nothing to prepare */
   open?(): Promise<void>;
   /** Runs a script of the POSIX shell on the engine's machine. @default - that is this machine */

@@ -1,6 +1,6 @@
 /**
  * `node scripts/run.mjs stacks deploy|destroy`: the equivalent of `cdktf deploy` and `cdktf destroy` without the cdktf
- * CLI (decision 0025). It is an early process (early-process.mjs), and CDKTF_OUTDIR names its directory.
+ * CLI (decision 0025). CDKTF_OUTDIR names its directory.
  */
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -13,7 +13,6 @@ import { lostAddresses } from '../../cluster/machine-addresses.js';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { stackId } from '../../cluster/state-path.js';
 import { statusOf, waitForExit } from '../lib/command.js';
-import { awaitBegin, letBegin } from '../lib/early-process.mjs';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
 import { $ } from '../lib/shell.js';
 import { forgetInitialized, isInitialized, noteInitialized } from '../lib/terraform-init.js';
@@ -26,18 +25,7 @@ export const command = new Command('stacks').argument('<action>');
 
 export async function run(): Promise<number> {
   const [action = ''] = command.args;
-  const synthesis = spawn(process.execPath, [join(programDirectory, 'scripts/synth-early.mjs')], {
-    cwd: projectDirectory,
-    stdio: ['pipe', 'inherit', 'inherit'],
-  });
-  const begin = async () => {
-    const mayBegin = await awaitBegin();
-    if (mayBegin) letBegin(synthesis, process.env);
-    else synthesis.kill();
-    return mayBegin;
-  };
-  const [hasBegun, status] = await Promise.all([begin(), waitForExit(synthesis)]);
-  if (!hasBegun) return 1;
+  const status = await runChild(process.execPath, [join(programDirectory, 'scripts/synth.mjs')], projectDirectory);
   if (status !== 0) return status;
   const { CDKTF_OUTDIR: output = '', TERRAFORM_BINARY_NAME: terraform = 'terraform' } = process.env;
   delete process.env['CDKTF_OUTDIR'];

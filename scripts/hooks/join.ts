@@ -1,10 +1,11 @@
 /** Join runs after all servers are created. It forms the cluster, or verifies that it has formed and runs as declared. */
 import { declaredPolicy, hasRules } from '../../cluster/access.js';
-import { readHookCall, readHookCatalog } from '../../cluster/hook-input.js';
+import { readHookCall, readHookCatalog, type HookCluster } from '../../cluster/hook-input.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
 import { finishFirstDeploy, recordMachines } from '../state/deploy-record.js';
-import { openReport } from '../lib/report.js';
+import { openReport, type Report } from '../lib/report.js';
+import { afresh, withOneReading } from '../lib/one-reading.js';
 import { readSecrets, secretsPath, writeSecrets } from '../state/secrets.js';
 import { backUpState, forgetFormerState } from '../state/terraform-state.js';
 import { closeServers } from '../operations/access/send.js';
@@ -27,21 +28,28 @@ import { sendSizing } from '../operations/machines/sizing.js';
 
 await main(async () => {
   const { cluster } = readHookCall('join', process.env);
-  const { prefix } = cluster;
-  await backUpState(prefix);
-  forgetFormerState(prefix);
+  await backUpState(cluster.prefix);
+  forgetFormerState(cluster.prefix);
   // no other hook precedes a change of the backup settings alone, or the retry of a failed Join
   await checkAndPrepareDeploy(cluster);
+  const report = openReport();
+  await withOneReading(async () => {
+    await formOrVerify(cluster, report);
+    await reconcileHook('join', report);
+  });
+  recordMachines(cluster, { settled: true });
+  return 0;
+});
+
+async function formOrVerify(cluster: HookCluster, report: Report): Promise<void> {
+  const { prefix } = cluster;
   const docker = openDocker();
   const path = secretsPath(prefix);
-  const report = openReport();
   if (await beginSite(cluster, docker, report)) {
     if (cluster.beginEmpty !== undefined) await carryMarkerOn(cluster, docker);
-    await reconcileHook('join', report);
-    recordMachines(cluster, { settled: true });
-    return 0;
+    return;
   }
-  const source = await pendingRestore(cluster, docker);
+  const source = await afresh(async () => pendingRestore(cluster, docker));
   if (source !== undefined) forgetLostCluster(prefix);
   await prepareTls(cluster, source?.archive, { docker, report });
   await bootstrap(cluster, {
@@ -67,11 +75,8 @@ await main(async () => {
         return secrets;
       }
       const { restoreFirstData } = await import('../operations/backups/restore-first-data.js');
-      return restoreFirstData(cluster, { source, secrets }, { docker, report });
+      return afresh(async () => restoreFirstData(cluster, { source, secrets }, { docker, report }));
     },
   });
   if (source !== undefined || cluster.beginEmpty !== undefined) await carryMarkerOn(cluster, docker);
-  await reconcileHook('join', report);
-  recordMachines(cluster, { settled: true });
-  return 0;
-});
+}

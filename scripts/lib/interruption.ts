@@ -5,11 +5,11 @@
  * abort. So the program gets a process group of its own, and each terraform below it gets exactly one SIGINT: it
  * finishes its current operations and writes its state.
  */
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { stopSignals, type SignalSource } from './cancellation.js';
 import { waitForExit } from './command.js';
-import { letBegin } from './early-process.mjs';
+import { endReading } from './one-reading.js';
 import { terraformBelow } from './processes.mjs';
 
 /** Milliseconds between scans for a new terraform process: the program starts several in sequence. */
@@ -30,13 +30,6 @@ export interface Command {
   readonly terraform: string;
   /** Called for each line of output. @default - the output goes to this terminal */
   readonly output?: ((line: string) => void) | undefined;
-  /** The program from startEarly(), which still runs. It needs `output`. @default - it is started now */
-  readonly early?: ChildProcess;
-}
-
-/** Starts a program that waits for runToCompletion() (early-process.mjs). */
-export function startEarly({ program, args, cwd }: Pick<Command, 'program' | 'args' | 'cwd'>): ChildProcess {
-  return spawn(program, [...args], { cwd, stdio: 'pipe', detached: true });
 }
 
 /**
@@ -45,22 +38,19 @@ export function startEarly({ program, args, cwd }: Pick<Command, 'program' | 'ar
  * @param notify called with a message at the first signal
  */
 export async function runToCompletion(
-  { program, args, cwd, env, terraform, output, early }: Command,
+  { program, args, cwd, env, terraform, output }: Command,
   notify: (line: string) => void,
   source: SignalSource = process,
 ): Promise<Ended> {
   let interruptedBy: NodeJS.Signals | undefined;
   let timer: NodeJS.Timeout | undefined;
   const asked = new Set<number>();
-  if (early !== undefined) letBegin(early, env);
-  const child =
-    early ??
-    spawn(program, [...args], {
-      cwd,
-      env: { ...env },
-      stdio: output === undefined ? ['ignore', 'inherit', 'inherit'] : ['ignore', 'pipe', 'pipe'],
-      detached: true,
-    });
+  const child = spawn(program, [...args], {
+    cwd,
+    env: { ...env },
+    stdio: output === undefined ? ['ignore', 'inherit', 'inherit'] : ['ignore', 'pipe', 'pipe'],
+    detached: true,
+  });
   for (const stream of [child.stdout, child.stderr]) {
     if (stream !== null && output !== undefined) createInterface({ input: stream }).on('line', output);
   }
@@ -86,6 +76,7 @@ export async function runToCompletion(
     const status = await waitForExit(child);
     return { status, interruptedBy };
   } finally {
+    endReading();
     clearInterval(timer);
     for (const name of stopSignals) source.off(name, onSignal);
   }

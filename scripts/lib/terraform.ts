@@ -1,5 +1,4 @@
 /** Applies the stacks with the user's Terraform. */
-import type { ChildProcess } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { engineVariables } from '../../cluster/docker-engine.js';
@@ -12,7 +11,7 @@ import { oldestVersion } from '../../base/requirements.mjs';
 import { hasColours } from './progress.js';
 import { UserError } from './errors.js';
 import { hookErrorsVariable, takeHookErrors } from './hook-errors.mjs';
-import { runToCompletion, startEarly, type Ended } from './interruption.js';
+import { runToCompletion, type Ended } from './interruption.js';
 import { clusterDirectory, isInstalled, makePrivateDirectory, programDirectory, projectDirectory } from './paths.js';
 import type { Shell } from './shell.js';
 import { openTranscript } from './transcript.js';
@@ -110,23 +109,6 @@ export function terraformEnvironment(
   };
 }
 
-function stacksCommand(action: Action) {
-  const args = [join(programDirectory, 'scripts/run.mjs'), 'stacks', action];
-  return { program: process.execPath, args, cwd: projectDirectory };
-}
-
-/** Gives `work` a process for runStacks('deploy'), which loads its modules meanwhile. It ends if `work` does not use it. */
-export async function withEarlyDeploy<T>(work: (early: ChildProcess) => Promise<T>): Promise<T> {
-  // runStacks() starts another then, and reports the cause
-  const early = startEarly(stacksCommand('deploy')).on('error', () => undefined);
-  try {
-    return await work(early);
-  } finally {
-    for (const stream of early.stdio) stream?.destroy();
-    early.unref();
-  }
-}
-
 /**
  * The equivalent of `cdktf deploy '*'` or `cdktf destroy '*'`, through scripts/commands/stacks.ts. The cdktf CLI takes six
  * seconds to start, and reports success when its Terraform is killed.
@@ -134,14 +116,12 @@ export async function withEarlyDeploy<T>(work: (early: ChildProcess) => Promise<
  * A signal stops Terraform gracefully. The output is logged in the cluster's directory.
  *
  * @param output called for each line of output
- * @param early from withEarlyDeploy()
  */
 export async function runStacks(
   action: Action,
   settings: ClusterSettings,
   program: string,
   output: (line: string) => void,
-  early?: ChildProcess,
 ): Promise<StacksEnded> {
   const outdir = deployDirectory(settings.prefix);
   makePrivateDirectory(clusterDirectory(settings.prefix));
@@ -150,12 +130,11 @@ export async function runStacks(
   const transcript = openTranscript(resolve(projectDirectory, log));
   const errors = join(clusterDirectory(settings.prefix), 'hook-errors');
   rmSync(errors, { force: true });
-  const command = stacksCommand(action);
-  const isWaiting = early?.exitCode === null && early.signalCode === null;
   const ended = await runToCompletion(
     {
-      ...command,
-      early: isWaiting ? early : startEarly(command),
+      program: process.execPath,
+      args: [join(programDirectory, 'scripts/run.mjs'), 'stacks', action],
+      cwd: projectDirectory,
       env: {
         ...projectEnvironment(projectDirectory),
         ...terraformEnvironment(program, false),

@@ -2,8 +2,8 @@
 import { versionInSql } from '../../cluster/postgres-version.js';
 import { askFunction, withSession, type Answer } from '../access/ask-server.js';
 import type { Docker } from '../access/docker.js';
-import { volumeDirectory } from '../access/server-facts.js';
 import type { ClusterView } from '../access/view.js';
+import { volumeDirectory } from '../access/image/paths.js';
 
 /** The first two are locales, the others files. `library` is one that belongs to no extension. */
 const kinds = ['database', 'collation', 'control', 'extension', 'library'] as const;

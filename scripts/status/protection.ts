@@ -1,10 +1,11 @@
 /** The protection of `protectData`, as npm run status reports it. */
 import { commandName } from '../../base/commands.mjs';
 import { backupsVolume, volumeName } from '../../cluster/topology.js';
-import { protectionMarker, type Holder } from '../access/protection.js';
+import { type Holder } from '../access/protection.js';
 import { readEach, type OnUnknown, type Sql } from '../access/sql.js';
 import { answeringServers, type ClusterView } from '../access/view.js';
 import type { ProtectionView } from '../access/view-details.js';
+import { protectionMarker } from '../access/image/paths.js';
 
 export interface ProtectionSources {
   readonly holders: readonly Holder[];

@@ -2,10 +2,10 @@
 import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { oldestVersion } from '../../cluster/postgres-version.js';
-import { recordFile } from '../access/server-records.js';
 import { readEach, type OnUnknown, type Sql } from '../access/sql.js';
 import { upgradeRecord, type UpgradeRecord, type UpgradeTask } from '../access/upgrade-record.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
+import { recordFile } from '../access/image/paths.js';
 
 const tasks: Readonly<Record<UpgradeTask, string>> = {
   settings: "the Raft group's settings",

@@ -1,9 +1,10 @@
 /** The versions of the cluster and of this program, as npm run status reports them. */
 import { compareVersions, highestVersion, programVersion } from '../../base/version.mjs';
-import { parseVersionFile, versionFile } from '../access/server-versions.js';
+import { parseVersionFile } from '../access/server-versions.js';
 import { readEach, type OnUnknown, type Sql } from '../access/sql.js';
 import { answeringServers, type ClusterView } from '../access/view.js';
 import type { VersionView } from '../access/view-details.js';
+import { versionFile } from '../access/image/paths.js';
 
 // not pgraft_get_cluster_version(), which a cluster lacks until its extension is updated
 const recorded = 'select pg_read_file($1, true) as recorded';

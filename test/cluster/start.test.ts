@@ -3,11 +3,11 @@ import { stripVTControlCharacters } from 'node:util';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { programVersion } from '../../base/version.mjs';
-import { versionFile } from '../../scripts/access/server-versions.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { docker, dockerLines, type Ended } from '../support/shell.js';
 import { ctrlC, openTerminal } from '../support/terminal.js';
+import { versionFile } from '../../scripts/access/image/paths.js';
 
 const names = ['primary', 'replica1', 'replica2'];
 

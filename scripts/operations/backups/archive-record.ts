@@ -16,6 +16,7 @@ import { openReport, type Report } from '../../lib/report.js';
 import { disputedArchives, mergeArchives } from '../../state/merge-archives.js';
 import { isUnanswered } from '../../access/docker-errors.js';
 import { answeringObjects, type Docker } from '../../access/docker.js';
+import { readPart } from '../../access/image/volume-reading.js';
 import { readServerRecords, RecordsUnansweredError, updateServerRecord } from '../../access/server-records.js';
 import { saveFollowedKeys } from './followed-keys.js';
 
@@ -45,7 +46,7 @@ export async function askArchives({ prefix, docker, containers }: Servers): Prom
       .filter(({ status }) => status === 'running')
       .map(({ container }) => container);
   const answers = await Promise.all(
-    asked.map(async (container) => docker.exec(container, ['pgraft-node', 'secret', 'backup'], { deadline })),
+    asked.map(async (container) => readPart(docker, container, 'backupSettings', { deadline })),
   );
   return {
     used: answers.flatMap(({ ok, stdout }) => (ok ? (archiveOf(stdout) ?? []) : [])),

@@ -5,7 +5,7 @@ import { UserError } from '../../lib/errors.js';
 import type { Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
 import { askState, readState, type NodeAnswer, type NodeState } from '../../access/node-state.js';
-import { volumeDirectory } from '../../access/server-facts.js';
+import { volumeDirectory } from '../../access/image/paths.js';
 
 const deadline = 60_000;
 

@@ -1,6 +1,6 @@
 /** The rule for ports, memory, disk and report replicas. It needs no image. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { systemClock } from '../../lib/clock.js';
 import { hostPorts } from '../../../cluster/topology.js';
 import { findShortages } from '../../preflight/capacity.js';
 import { findObstacles, findPortObstacles, portObstacles } from '../../preflight/guards.js';
@@ -26,7 +26,7 @@ const settling = 3_000;
 
 async function findBusyPorts(cluster: HookCluster, docker: Docker): Promise<string[]> {
   if ((await findPortObstacles(cluster, docker)).length === 0) return [];
-  await sleep(settling);
+  await systemClock.sleep(settling);
   return findPortObstacles(cluster, docker);
 }
 

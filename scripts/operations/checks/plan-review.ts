@@ -28,6 +28,7 @@ import { knownSecrets } from '../../state/secrets.js';
 import { $ } from '../../lib/shell.js';
 import { findTerraform, refreshesWhatItForgets } from '../../lib/terraform.js';
 import { planDirectory, planStack } from '../../lib/terraform-plan.js';
+import { onlyReading, withOneReading } from '../../lib/one-reading.js';
 import { answeringObjects, openDocker } from '../../access/docker.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
 import { withLive } from '../../access/open.js';
@@ -63,6 +64,14 @@ import { checkVersion } from './version-check.js';
 
 /** @throws UserError when no plan can be made */
 export async function planReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
+  return inOneReading(async () => planAndReview(settings));
+}
+
+async function inOneReading<T>(work: () => Promise<T>): Promise<T> {
+  return withOneReading(async () => onlyReading(work));
+}
+
+async function planAndReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
   const { prefix, shrinkBelowMajority } = settings;
   // check before our own Terraform runs, which would look like a deploy
   const remarks = remarksNow(settings);
@@ -124,7 +133,7 @@ export async function reviewsOf(
     // the record has the machines of a cluster that the plan no longer declares
     const variables = { PGRAFT_PREFIX: planned.prefix, ...declarationOf(planned.prefix, planned.plan)?.variables };
     await withVariables(variables, async () => {
-      const made = await reviewOf(planned, beside, options);
+      const made = await inOneReading(async () => reviewOf(planned, beside, options));
       all.reviews.push(options.stateOnly ? fromStateAlone(made) : made);
       all.secrets.push(...knownSecrets(planned.prefix));
     });

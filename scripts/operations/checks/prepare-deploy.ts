@@ -14,6 +14,7 @@ import { projectDirectory } from '../../lib/paths.js';
 import { openReport, type Report } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { withStepLock } from '../../lib/step-lock.js';
+import { withOneReading } from '../../lib/one-reading.js';
 import { openDocker } from '../../access/docker.js';
 import { writeIdentity } from '../../access/identity.js';
 import { refreshSecrets } from '../../access/recover-secrets.js';
@@ -53,23 +54,24 @@ export async function checkAndPrepareDeploy(
   await withStepLock(
     prefix,
     'trial',
-    async () => {
-      const { tried } = readRecord(recordPath(projectDirectory, prefix));
-      if (tried?.settings === settings && tried.run?.pid === run.pid && tried.run.started === run.started) {
-        if (tried.problem !== undefined) throw new UserError(tried.problem);
-        return;
-      }
-      // not noted in the record, which a newer version may have written
-      await refuseNewerCluster(prefix, tools.docker);
-      try {
-        await actBetweenRules(cluster, tools);
-        recordMachines(cluster);
-        changeRecord(prefix, { tried: { settings, run } });
-      } catch (error) {
-        changeRecord(prefix, { tried: { settings, problem: messageOf(error), run } });
-        throw error;
-      }
-    },
+    async () =>
+      withOneReading(async () => {
+        const { tried } = readRecord(recordPath(projectDirectory, prefix));
+        if (tried?.settings === settings && tried.run?.pid === run.pid && tried.run.started === run.started) {
+          if (tried.problem !== undefined) throw new UserError(tried.problem);
+          return;
+        }
+        // not noted in the record, which a newer version may have written
+        await refuseNewerCluster(prefix, tools.docker);
+        try {
+          await actBetweenRules(cluster, tools);
+          recordMachines(cluster);
+          changeRecord(prefix, { tried: { settings, run } });
+        } catch (error) {
+          changeRecord(prefix, { tried: { settings, problem: messageOf(error), run } });
+          throw error;
+        }
+      }),
     patience,
   );
 }

@@ -14,6 +14,7 @@ import { checkHost } from './host-check.js';
 import { checkMarker } from './marker-check.js';
 import { trySettings } from './trial.js';
 import type { Rule } from './walk-rules.js';
+import { afresh } from '../../lib/one-reading.js';
 
 const table = [
   {
@@ -78,7 +79,8 @@ const table = [
     concerns: (cluster) => requestedRestore(cluster) !== undefined,
     needs: ['servers'],
     isBare: true,
-    check: checkRestore,
+    // the deploy forgets the lost cluster by its answer
+    check: async (deploy) => afresh(async () => checkRestore(deploy)),
   },
 ] as const satisfies readonly Rule[];
 

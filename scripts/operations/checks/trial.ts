@@ -6,14 +6,15 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
 import { archiveFor, keepsItsBucket } from '../../state/archives.js';
 import type { Report } from '../../lib/report.js';
+import { onlyReading } from '../../lib/one-reading.js';
 import type { Docker } from '../../access/docker.js';
-import { volumeDirectory } from '../../access/server-facts.js';
 import { asSuperuser } from '../../access/sql.js';
 import { askArchives } from '../backups/archive-record.js';
 import { backupLines, findArchive, wayToStore } from '../backups/backup-settings.js';
 import { merged, type Findings } from '../../preflight/findings.js';
 import { offerSettings } from '../shared/node-commands.js';
 import { activeEngines } from '../../access/engines.js';
+import { volumeDirectory } from '../../access/image/paths.js';
 import { tryOnce } from '../shared/try-once.js';
 
 export interface TrialTools {
@@ -89,9 +90,11 @@ export async function repairLogins(
   const running = containers.filter(({ status }) => status === 'running');
   await Promise.all(
     running.map(async ({ container }) => {
-      const { ok } = await docker.exec(container, [...asSuperuser, '--command', 'select 1'], {
-        deadline: loginDeadline,
-      });
+      const { ok } = await onlyReading(async () =>
+        docker.exec(container, [...asSuperuser, '--command', 'select 1'], {
+          deadline: loginDeadline,
+        }),
+      );
       if (!ok) await offerSettings(container, { docker, reloadable, report });
     }),
   );

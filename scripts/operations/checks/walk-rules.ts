@@ -6,6 +6,7 @@ import type { ReviewInput } from '../../plan/situation.js';
 import { merged, type Findings } from '../../preflight/findings.js';
 import type { Restart } from './obstacles.js';
 import type { PendingDeploy } from './pending-deploy.js';
+import { onlyReading } from '../../lib/one-reading.js';
 
 /**
  * Each includes the first:
@@ -66,7 +67,7 @@ export async function walkRules(rules: readonly Rule[], deploy: PendingDeploy, u
     if (why === unbuilt && rule.withoutImage !== undefined) found.push({ unchecked: [rule.withoutImage] });
     else if (why !== undefined) skipped.set(why, [...(skipped.get(why) ?? []), rule]);
     else if (!rule.needs.includes('primary') || !isPassive(await deploy.site())) {
-      const own = await rule.check(deploy);
+      const own = await onlyReading(async () => rule.check(deploy));
       found.push(own);
       if ((own.refusals ?? []).length > 0) why = 'it refuses before it gets there';
     }

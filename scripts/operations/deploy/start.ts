@@ -1,5 +1,4 @@
 /** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
-import type { ChildProcess } from 'node:child_process';
 import { commandName } from '../../../base/commands.mjs';
 import { catalogOf } from '../../../cluster/catalog.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
@@ -17,13 +16,13 @@ import {
 } from '../../state/deploy-record.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { findObstacles, findUnmanaged, listObjects } from '../../preflight/guards.js';
+import { withOneReading } from '../../lib/one-reading.js';
 import { programDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { $, required } from '../../lib/shell.js';
-import { findTerraform, runStacks, withEarlyDeploy } from '../../lib/terraform.js';
+import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { containersOf, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
-import { withShortWays } from '../../access/local-way.js';
 import { withDeployedLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
@@ -54,20 +53,16 @@ export interface StartOptions {
   readonly output: (line: string) => void;
 }
 
-interface Starting extends StartOptions {
-  readonly early: ChildProcess;
-}
-
 /**
  * Creates what is missing, starts stopped containers, and waits until npm run status would call the cluster healthy.
  *
  * @throws UserError when a preflight check fails (nothing was created) or a later step fails; InterruptedError
  */
 export async function startCluster(given: ClusterSettings, options: StartOptions): Promise<ClusterView> {
-  return withEarlyDeploy(async (early) => withShortWays(async () => checkAndStart(given, { ...options, early })));
+  return withOneReading(async () => checkAndStart(given, options));
 }
 
-async function checkAndStart(given: ClusterSettings, options: Starting): Promise<ClusterView> {
+async function checkAndStart(given: ClusterSettings, options: StartOptions): Promise<ClusterView> {
   const { prefix } = given;
   refuseWhileChanging(prefix);
   if (given.hosts !== undefined) {
@@ -131,7 +126,7 @@ async function startClusterLocked(
   settings: ClusterSettings,
   cluster: HookCluster,
   terraform: string,
-  { report, beforeDeploy, confirm, output, isRestored, isNewHere, early }: Starting & { readonly isNewHere: boolean },
+  { report, beforeDeploy, confirm, output, isRestored, isNewHere }: StartOptions & { readonly isNewHere: boolean },
 ): Promise<ClusterView> {
   const { prefix } = settings;
   const docker = openDocker();
@@ -146,7 +141,7 @@ async function startClusterLocked(
   await confirm?.(settings, isNewHere);
   await markDeploy(prefix, docker);
   changeRecord(prefix, { unfinished: true });
-  const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output, early);
+  const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
   if (status !== 0 && interruptedBy !== undefined) {
     throw new InterruptedError(
       interruptedBy,

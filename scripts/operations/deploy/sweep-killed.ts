@@ -10,6 +10,7 @@ import { projectDirectory } from '../../lib/paths.js';
 import { required } from '../../lib/shell.js';
 import { deployedIds, expectOwnStates } from '../../state/terraform-state.js';
 import { found, waitUntil } from '../../lib/wait.js';
+import { afresh } from '../../lib/one-reading.js';
 import { withLive, type Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';
 import { readCluster } from '../../access/read.js';
@@ -42,7 +43,7 @@ export async function sweepKilledDeploy(
   const unmanaged = await unmanagedContainers(prefix, docker);
   const leftovers = isLast ? await leftoversOf(prefix, unmanaged, record, docker) : [];
   for (const { name, id } of leftovers) {
-    await stopContainer(name);
+    await afresh(async () => stopContainer(name));
     await remove({ name, id }, { force: false }, docker);
   }
   // for a new cluster, the Guard hook creates the record

@@ -4,6 +4,7 @@ import { findUnmanaged, type NamedObject } from '../../preflight/guards.js';
 import type { Docker } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
 import { rowsOfAll } from '../../access/engines.js';
+import { afresh } from '../../lib/one-reading.js';
 
 const answerLimit = 5_000;
 
@@ -52,7 +53,9 @@ export async function removeLeftovers(
   kinds: readonly NamedObject['kind'][],
   docker: Docker,
 ): Promise<void> {
-  const created = await rowsOfAll(docker, ['ps', '--all', '--quiet', '--no-trunc', '--filter', 'status=created']);
+  const created = await afresh(async () =>
+    rowsOfAll(docker, ['ps', '--all', '--quiet', '--no-trunc', '--filter', 'status=created']),
+  );
   const neverStarted = new Set(created.flat());
   // containers go first, because Docker refuses to remove networks and volumes in use
   for (const kind of ['container', 'volume', 'network'] as const) {

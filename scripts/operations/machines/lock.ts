@@ -11,6 +11,7 @@ import { programDirectory } from '../../lib/paths.js';
 import { isTearingDown, terraformOfRun } from '../../lib/processes.mjs';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { withStepLock } from '../../lib/step-lock.js';
+import { afresh, endReading } from '../../lib/one-reading.js';
 import { holdCluster, isLockUnusable } from './hold-lock.js';
 import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
 import { holderHere } from './lock-container.js';
@@ -39,7 +40,9 @@ export async function withMachines<T>(
 
 /** Like withMachines(), for a caller that releases the lock itself. */
 export async function lockMachines(prefix: string, what: string, docker: Engines = openEngines()): Promise<Lock> {
-  const lock = await holdCluster(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error);
+  const lock = await afresh(async () =>
+    holdCluster(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error),
+  );
   void lock.lost.then(() => {
     console.error(`error: the lock on the machines of cluster ${prefix} is lost, so "${what}" stops`);
     process.kill(process.pid, 'SIGTERM');
@@ -62,8 +65,9 @@ export async function holdMachinesForRun({ prefix, machines }: HookCluster, dock
     if (!(await hasFreeParts(prefix, docker).catch(unlessUnusable))) return;
     const what = isTearingDown(terraformOfRun()) ? 'a destroy' : 'a deploy';
     await startKeeper({ prefix, machines, holder: holderHere(what, ownerOfRun()) });
+    endReading();
   };
-  await withStepLock(prefix, 'machines', hold);
+  await afresh(async () => withStepLock(prefix, 'machines', hold));
 }
 
 /** The keeper outlives this hook. It has none of the hook's pipes, for whose end Terraform waits. */

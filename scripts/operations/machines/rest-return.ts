@@ -4,8 +4,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Docker } from '../../access/docker.js';
-import { recordFile } from '../../access/server-records.js';
+import { recordFile } from '../../access/image/paths.js';
 import { within } from '../../lib/clock.js';
+import { onlyReading } from '../../lib/one-reading.js';
 
 /** Milliseconds. */
 const timing = { every: 10_000, first: 5_000 };
@@ -39,8 +40,10 @@ async function touchServers(prefix: string, docker: Docker, end: AbortSignal, de
   const { containers } = await docker.objects(prefix).catch(() => ({ containers: [] }));
   const running = end.aborted ? [] : containers.filter(({ status }) => status === 'running');
   const command = ['sh', '-c', script, 'sh', recordFile('declaration')];
-  const outcomes = await Promise.all(
-    running.map(async ({ container }) => docker.exec(container, command, { deadline, end }).catch(() => undefined)),
+  const outcomes = await onlyReading(async () =>
+    Promise.all(
+      running.map(async ({ container }) => docker.exec(container, command, { deadline, end }).catch(() => undefined)),
+    ),
   );
   return outcomes.flatMap((outcome) => (outcome?.ok === true ? [outcome.stdout.trim()] : []));
 }

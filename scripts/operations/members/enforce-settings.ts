@@ -6,6 +6,7 @@ import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { rollOrder } from '../../../cluster/roll-order.js';
 import { UserError } from '../../lib/errors.js';
+import { afresh } from '../../lib/one-reading.js';
 import { readCluster } from '../../access/read.js';
 import { readServerFacts } from '../../access/server-facts.js';
 import {
@@ -40,7 +41,7 @@ export async function enforceSettings(cluster: Cluster, tools: RestartTools): Pr
   const primary = servers.find(({ standby }) => !standby);
   const order = rollOrder(waiting, () => true, { primary: primary?.id, primaryFirst: primary?.lowers === true });
   for (const server of order.flat()) {
-    await restartServer(server, tools);
+    await afresh(async () => restartServer(server, tools));
     const { settings } = await inspect(server, cluster, tools);
     if (settings.length > 0)
       throw notInForce(

@@ -2,7 +2,9 @@
 import { definitionHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsVolume, hostPorts, volumeName } from '../../../cluster/topology.js';
-import { holderLabels, protectionMarker, readProtection, type Holder } from '../../access/protection.js';
+import { protectionMarker } from '../../access/image/paths.js';
+import { readPart } from '../../access/image/volume-reading.js';
+import { holderLabels, readProtection, type Holder } from '../../access/protection.js';
 import type { Report } from '../../lib/report.js';
 import { required } from '../../lib/shell.js';
 import type { Docker } from '../../access/docker.js';
@@ -28,10 +30,10 @@ export async function applyProtection(cluster: HookCluster, tools: ProtectTools)
   const reading = readProtection(cluster.prefix, docker);
   if (cluster.protectData) {
     await hold(cluster, (await reading).holders, tools);
-    await inServers(cluster, ['touch', protectionMarker], docker);
+    await markServers(cluster, docker);
     return;
   }
-  const [{ holders }] = await Promise.all([reading, inServers(cluster, ['rm', '--force', protectionMarker], docker)]);
+  const [{ holders }] = await Promise.all([reading, markServers(cluster, docker)]);
   if (holders.length > 0) await report.step('the data is no longer protected', async () => remove(holders, docker));
 }
 
@@ -114,10 +116,13 @@ async function change(args: readonly string[], engine: Engine): Promise<void> {
   required(await engine.run(args, { deadline }, what), `protectData cannot be applied: ${what}${where}`, fix);
 }
 
-async function inServers({ nodes }: HookCluster, command: readonly string[], docker: Docker): Promise<void> {
+async function markServers({ nodes, protectData }: HookCluster, docker: Docker): Promise<void> {
+  const command = [...(protectData ? ['touch'] : ['rm', '--force']), protectionMarker];
   await Promise.all(
-    nodes.map(async ({ container }) =>
-      required(await docker.exec(container, command, { deadline }), `protectData cannot be applied: ${container}`, fix),
-    ),
+    nodes.map(async ({ container }) => {
+      const { ok, stdout } = await readPart(docker, container, 'protection', { deadline });
+      if (ok && (stdout !== '') === protectData) return;
+      required(await docker.exec(container, command, { deadline }), `protectData cannot be applied: ${container}`, fix);
+    }),
   );
 }

@@ -7,6 +7,7 @@ import { systemClock } from '../../lib/clock.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { UserError } from '../../lib/errors.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { onlyReading } from '../../lib/one-reading.js';
 import { problemsOf } from '../../status/health.js';
 import { readStatus } from '../../status/read-status.js';
 import { followFactsOf } from '../../status/standby.js';
@@ -35,7 +36,7 @@ export async function awaitVerdict(run: Run): Promise<ClusterView> {
     run.report.note(`the ${companion === 'pooler' ? 'poolers' : 'exporter'} did not work: configured again`);
   };
   // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
-  const look = async () => run.withLive(readStatus);
+  const look = async () => onlyReading(async () => run.withLive(readStatus));
   return run.report.step('the cluster is healthy', async (progress) =>
     reachVerdict({ look, repair, clock: systemClock, progress, isRestored: run.isRestored }),
   );

@@ -9,6 +9,7 @@ import { isPassive } from '../../access/site.js';
 import type { ClusterView } from '../../access/view.js';
 import { UserError } from '../../lib/errors.js';
 import { openReport, type Report } from '../../lib/report.js';
+import { withOneReading } from '../../lib/one-reading.js';
 import { siteRefusal } from '../sites/rules.js';
 import { awaitServers, awaitVerdict, expectFollowing } from './health.js';
 import type { Run, Step } from '../shared/step.js';
@@ -58,10 +59,12 @@ function openRun({ cluster, catalog }: Declaration, { dockerProvider, storedBy, 
 }
 
 async function runSteps(run: Run, isDue: (step: Step) => boolean): Promise<void> {
-  const { mode, site } = await readMode(run.cluster.prefix, run.docker);
-  const refusal = siteRefusal(run.cluster, site);
-  if (refusal !== undefined) throw new UserError(refusal);
-  run.site = site;
-  const due = steps.filter((step) => isDue(step) && step.modes[mode] === 'run');
-  for (const step of due) await step.run(run);
+  await withOneReading(async () => {
+    const { mode, site } = await readMode(run.cluster.prefix, run.docker);
+    const refusal = siteRefusal(run.cluster, site);
+    if (refusal !== undefined) throw new UserError(refusal);
+    run.site = site;
+    const due = steps.filter((step) => isDue(step) && step.modes[mode] === 'run');
+    for (const step of due) await step.run(run);
+  });
 }

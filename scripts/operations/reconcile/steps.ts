@@ -7,6 +7,7 @@ import { recordSource } from '../../state/archive-source.js';
 import { openPauseNote } from '../../access/pause-record.js';
 import { readProtection } from '../../access/protection.js';
 import { nestedReport } from '../../lib/report.js';
+import { afresh } from '../../lib/one-reading.js';
 import { enforceCertificates } from '../access/client-authorities.js';
 import { enforceAccess } from '../access/enforce.js';
 import { changeArchives } from '../backups/archive-record.js';
@@ -145,7 +146,7 @@ async function catalog({ cluster, catalog: declared, docker, report, withLive }:
   const mayDrop =
     declared.drop.length > 0 &&
     !cluster.protectData &&
-    (await readProtection(cluster.prefix, docker)).held.length === 0;
+    (await afresh(async () => readProtection(cluster.prefix, docker))).held.length === 0;
   await withLive(async (live) => applyCatalog(declared, live, report, !mayDrop));
 }
 

@@ -8,6 +8,7 @@ import { systemClock } from '../../lib/clock.js';
 import type { Report } from '../../lib/report.js';
 import type { RollingUpdateLock } from '../../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { afresh } from '../../lib/one-reading.js';
 import { describeHolder } from '../members/departure-tools.js';
 import { seeLogs, waitForState } from '../shared/node-commands.js';
 import type { Run } from '../shared/step.js';
@@ -44,7 +45,7 @@ export async function reconcileSite(run: Run): Promise<void> {
   const { cluster, catalog, site = {}, docker, report } = run;
   const { standbyOf } = cluster;
   const { following } = site;
-  if (isPromoted(site)) await (await import('./latecomers.js')).admitLatecomers(run);
+  if (isPromoted(site)) await afresh(async () => (await import('./latecomers.js')).admitLatecomers(run));
   if (following === undefined || standbyOf === undefined) return;
   const [{ followSource }, { sourceStore }] = await Promise.all([
     import('./followers.js'),
@@ -59,7 +60,7 @@ export async function reconcileSite(run: Run): Promise<void> {
     ? { ...following.archive, s3: sourceStore(standby, following.archive) }
     : following.archive;
   await writeSite(cluster.prefix, docker, { ...site, following: { ...following, archive } });
-  await followSource(standby, { ...following, archive }, { catalog }, run);
+  await afresh(async () => followSource(standby, { ...following, archive }, { catalog }, run));
 }
 
 interface Replaced {

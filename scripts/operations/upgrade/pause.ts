@@ -3,7 +3,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { defaultMaxUpgradePause, oldestVersion } from '../../../cluster/postgres-version.js';
 import { withSession } from '../../access/ask-server.js';
 import type { Docker } from '../../access/docker.js';
-import { volumeDirectory } from '../../access/server-facts.js';
+import { volumeDirectory } from '../../access/image/paths.js';
 import { inEachDatabase, type Query } from '../../catalog/session.js';
 import { UserError } from '../../lib/errors.js';
 import { required } from '../../lib/shell.js';

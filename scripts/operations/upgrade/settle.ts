@@ -2,9 +2,10 @@
 import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
 import { mayBeUpgraded, readDataVersions, type DataVersion } from '../../access/data-versions.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
-import { inVolume, noImage, serverVolumes, type ServerVolume } from '../../access/server-volumes.js';
+import { changeVolume, noImage, serverVolumes, type ServerVolume } from '../../access/server-volumes.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
+import { afresh } from '../../lib/one-reading.js';
 import { decide } from './decide.js';
 
 interface Tools {
@@ -24,7 +25,7 @@ export async function settleUpgrade(prefix: string, objects: ClusterObjects, { d
     await Promise.all(chosen.map(async (volume) => tell(volume, command, docker)));
   };
   for (let round = 0; round < rounds; round += 1) {
-    const decision = decide(await readDataVersions(prefix, objects, docker));
+    const decision = decide(await afresh(async () => readDataVersions(prefix, objects, docker)));
     switch (decision.kind) {
       case 'nothing':
         return;
@@ -48,7 +49,7 @@ export async function settleUpgrade(prefix: string, objects: ClusterObjects, { d
 }
 
 async function tell(server: ServerVolume, command: string, docker: Docker): Promise<void> {
-  const outcome = await inVolume(server, ['-c', `pgraft-node upgrade ${command}`], 'rw', docker);
+  const outcome = await changeVolume(server, ['-c', `pgraft-node upgrade ${command}`], docker);
   if (outcome?.ok === true) return;
   throw new UserError(`${server.volume}, pgraft-node upgrade ${command}: ${outcome?.problem ?? noImage}; deploy again`);
 }

@@ -11,6 +11,7 @@ import { upgradeRecord, upgradeTasks } from '../../access/upgrade-record.js';
 import { primaryOf } from '../../access/view.js';
 import { awaitPrimary } from '../../catalog/session.js';
 import { nestedReport, type Report } from '../../lib/report.js';
+import { afresh } from '../../lib/one-reading.js';
 import { archiveNow, makeBackup } from '../backups/make-backup.js';
 import { switchover } from '../leader/switchover.js';
 import type { Run } from '../shared/step.js';
@@ -28,11 +29,11 @@ export async function upgradePostgres(run: Run): Promise<void> {
   if (version === oldestVersion) return;
   if ((await runningVersion(prefix, server.image, docker)) < version) {
     if (hook === undefined) return;
-    await withLive(async (live) => upgrade(cluster, version, live, report));
+    await afresh(async () => withLive(async (live) => upgrade(cluster, version, live, report)));
   }
   const record = (await readServerRecords(prefix, docker)).get(upgradeRecord);
   if (record?.version !== version || record.left.length === 0) return;
-  await withLive(async (live) => followUp(cluster, record, live, report));
+  await afresh(async () => withLive(async (live) => followUp(cluster, record, live, report)));
   // the new Raft group has a new key
   await refreshSecrets(docker, prefix);
   run.healthy = undefined;

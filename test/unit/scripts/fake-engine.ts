@@ -7,6 +7,7 @@ import { clusterLabel, definitionLabel, hostPorts, nodeLabel } from '../../../cl
 import { reportVariable } from '../../../cluster/report-replicas.js';
 import { holderLabels } from '../../../scripts/access/protection.js';
 import type { Transport } from '../../../scripts/access/transport.js';
+import { partCommands, together, type Part } from '../../../scripts/access/image/volume-reading.js';
 import { messageOf } from '../../../scripts/lib/errors.js';
 import type { Ended } from '../../../scripts/lib/shell.js';
 import { archiveIn, Failure, type FakeServer, type FakeSite } from './fake-site.js';
@@ -28,16 +29,6 @@ export function transportOf(world: FakeWorld): Transport {
         if (error instanceof Failure) return { ...usual, exitCode: 1, stderr: `pgraft-node: ${error.message}` };
         throw error;
       }
-    },
-    async list(prefix) {
-      await world.arrive();
-      const { servers, cluster, isDestroyed } = world.site(prefix);
-      if (isDestroyed) return { inspected: '[]', volumes: [], networks: [] };
-      return {
-        inspected: JSON.stringify(servers.filter(({ condition }) => condition !== 'removed').map(inspect)),
-        volumes: servers.map(({ node }) => node.volume),
-        networks: [[cluster.network, 'id', prefix]],
-      };
     },
     spawn(args) {
       if (args[0] === 'exec') return session(world, world.server(args[2]));
@@ -78,6 +69,7 @@ function docker(world: FakeWorld, args: readonly string[], input: string): strin
   const after = (option: string) => args[args.indexOf(option) + 1] ?? '';
   if (verb === 'exec') {
     const server = world.server(rest[1]);
+    if (server.condition === 'running' && rest.join(' ').endsWith(' bash')) return wholeReading(world, server, input);
     if (server.condition === 'running') return execute(world, server, rest.slice(2), input);
     if (server.condition === 'silent') return silence;
     const cause = server.condition === 'stopped' ? 'container it is not running' : 'No such container: it';
@@ -88,6 +80,8 @@ function docker(world: FakeWorld, args: readonly string[], input: string): strin
       world.change(server, `docker ${verb}`, () => (server.condition = verb === 'start' ? 'running' : 'stopped'));
     return '';
   }
+  const listed = listing(world, args);
+  if (listed !== undefined) return listed;
   if (verb === 'version' || verb === 'image' || verb === 'volume' || verb === 'network' || verb === 'tag') return '';
   if (verb === 'info') return JSON.stringify({ MemTotal: 2 ** 34, DockerRootDir: '/var/lib/docker', Name: 'played' });
   // so that no port of this machine is tried
@@ -110,6 +104,31 @@ function docker(world: FakeWorld, args: readonly string[], input: string): strin
   const program = args.includes('--entrypoint') ? after('--entrypoint') : 'pgraft-node';
   const command = args.slice(args.findIndex((arg) => arg.startsWith('postgres-pgraft:')) + 1);
   return server.condition === 'silent' ? silence : execute(world, server, [program, ...command], input);
+}
+
+/** The answers to the four commands of `docker.objects()`. */
+function listing(world: FakeWorld, [kind, verb, ...rest]: readonly string[]): string | undefined {
+  if (kind === 'container' && verb === 'inspect') return JSON.stringify(rest.map((id) => inspect(world.server(id))));
+  const sites = world.sites.filter(({ isDestroyed }) => !isDestroyed);
+  const servers = sites.flatMap((site) => (rest.includes(`label=${clusterLabel}=${site.prefix}`) ? site.servers : []));
+  if (verb !== 'ls') return undefined;
+  if (kind === 'volume') return servers.map(({ node }) => node.volume).join('\n');
+  if (kind === 'network') return sites.map(({ cluster, prefix }) => `${cluster.network}\tid\t${prefix}`).join('\n');
+  const present = servers.filter(({ condition }) => condition !== 'removed');
+  return kind === 'container' ? present.map(({ node }) => node.container).join('\n') : undefined;
+}
+
+function wholeReading(world: FakeWorld, server: FakeServer, script: string): string {
+  const separator = /printf '([^%]+)%s/.exec(script)?.[1] ?? '';
+  const answer = (part: Part) => {
+    try {
+      return [execute(world, server, partCommands[part], ''), '0', ''];
+    } catch (error) {
+      if (error instanceof Failure) return ['', '1', `pgraft-node: ${error.message}`];
+      throw error;
+    }
+  };
+  return [...together.flatMap(answer), ''].join(separator);
 }
 
 /** One row stands for all containers of the cluster. */

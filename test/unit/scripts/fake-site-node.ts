@@ -40,6 +40,7 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
     return [...Object.entries(facts).flatMap(([word, fact]) => (fact ? word : [])), ...records].join('\n');
   }
   if (script.includes('preferredPrimary')) return 'no';
+  if (path.endsWith('/protected')) return files.has(path) ? 'protected' : '';
   if (path.includes('/records/'))
     return change(`record ${/([a-z-]+)\.json$/.exec(path)?.[1] ?? ''}`, () => files.set(path, input));
   if (path.endsWith('/version'))

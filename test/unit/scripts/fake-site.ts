@@ -6,8 +6,9 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { majority } from '../../../cluster/quorum.js';
 import { parseSettings } from '../../../cluster/settings/sources.js';
 import type { ServerFacts } from '../../../scripts/access/server-facts.js';
-import { recordFile, type RecordKind } from '../../../scripts/access/server-records.js';
+import { type RecordKind } from '../../../scripts/access/server-records.js';
 import type { SqlRow } from '../../../scripts/access/sql.js';
+import { recordFile } from '../../../scripts/access/image/paths.js';
 import { lsnOf } from '../../../scripts/lib/lsn.js';
 
 export type Context = Readonly<Record<string, unknown>>;

@@ -9,8 +9,8 @@ import { UnreachableError } from '../../../scripts/access/docker-errors.js';
 import { openDocker, type Docker } from '../../../scripts/access/docker.js';
 import { openEngines } from '../../../scripts/access/engines.js';
 import { Engine } from '../../../scripts/access/engine.js';
-import { volumeDirectory } from '../../../scripts/access/server-facts.js';
 import type { Transport } from '../../../scripts/access/transport.js';
+import { volumeDirectory } from '../../../scripts/access/image/paths.js';
 import type { Ended } from '../../../scripts/lib/shell.js';
 import { container } from './fakes.js';
 

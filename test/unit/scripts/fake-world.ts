@@ -17,11 +17,12 @@ import { hookClusterVariable, hookDeclarationVariable, hookInputVariable } from 
 import type { HookName } from '../../../cluster/hooks.js';
 import { Engine } from '../../../scripts/access/engine.js';
 import { openLive, withLive, type Live } from '../../../scripts/access/open.js';
-import { versionFile } from '../../../scripts/access/server-versions.js';
 import { siteRecord } from '../../../scripts/access/site.js';
+import { versionFile } from '../../../scripts/access/image/paths.js';
 import { systemClock } from '../../../scripts/lib/clock.js';
 import { InterruptedError, isRefusal } from '../../../scripts/lib/errors.js';
 import type { Report } from '../../../scripts/lib/report.js';
+import { endReading } from '../../../scripts/lib/one-reading.js';
 import { backupLines } from '../../../scripts/operations/backups/backup-settings.js';
 import { declarationRecord } from '../../../scripts/operations/shared/declaration.js';
 import { reconcileAll, reconcileHook } from '../../../scripts/operations/reconcile/reconcile.js';
@@ -264,7 +265,7 @@ export class FakeWorld {
 
   #playBoundary(): void {
     const engine = new Engine('Docker', transportOf(this));
-    for (const method of ['run', 'spawn', 'connect', 'list', 'whyUnreachable'] as const)
+    for (const method of ['run', 'spawn', 'connect', 'whyUnreachable'] as const)
       replace(Engine.prototype, method, engine[method].bind(engine));
     let now = 0;
     replace(systemClock, 'now', () => now);
@@ -275,6 +276,7 @@ export class FakeWorld {
       await nextTurn();
       this.#expectAlive();
       this.advance();
+      endReading();
     });
     const query = async ({ port }: pg.Client, text?: string, values: readonly unknown[] = []) => {
       await this.arrive();

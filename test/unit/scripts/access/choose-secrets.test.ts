@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { chooseSecrets, SecretsLostError } from '../../../../scripts/access/choose-secrets.js';
-import { parseHeld, readingCommand, type HeldSecrets } from '../../../../scripts/access/held-secrets.js';
+import { parseHeld, secretsCommand, type HeldSecrets } from '../../../../scripts/access/held-secrets.js';
 import { generateSecrets, placeholder, raftKeys, type Secrets } from '../../../../scripts/state/secrets.js';
 import { verifierOf } from '../../../../scripts/lib/verifier.js';
 import { NodeShell, secrets as first, volume } from '../../node/node-shell.js';
@@ -41,7 +41,7 @@ describe("a server's volume", () => {
     });
     succeeds(node.configure({ application_password: ` a'$\\ `, second_raft_key: b, formation_token: 'token' }));
     change(node);
-    const [program = '', ...args] = readingCommand(false, join(node.root, volume));
+    const [program = '', ...args] = secretsCommand(false, join(node.root, volume));
     return parseHeld('one', execFileSync(program, args, { encoding: 'utf8' }));
   }
 

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { recordPath } from '../../../../cluster/cluster-record.js';
 import { isHalfway, modeOf, readMode, type Mode, type ModeFacts } from '../../../../scripts/access/mode.js';
-import type { Mark } from '../../../../scripts/access/server-records.js';
+import type { Mark } from '../../../../scripts/access/image/volume-reading.js';
 import { writeSite, type Following, type Site } from '../../../../scripts/access/site.js';
 import { projectDirectory } from '../../../../scripts/lib/paths.js';
 import { machinesIn } from '../fake-machines.js';

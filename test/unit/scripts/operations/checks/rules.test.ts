@@ -2,8 +2,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hookClusterVariable } from '../../../../../cluster/hook-input.js';
 import { writeIdentity } from '../../../../../scripts/access/identity.js';
-import { versionFile } from '../../../../../scripts/access/server-versions.js';
 import { siteRecord } from '../../../../../scripts/access/site.js';
+import { versionFile } from '../../../../../scripts/access/image/paths.js';
 import { messageOf, UserError } from '../../../../../scripts/lib/errors.js';
 import { reviewsOf, type ReviewOptions } from '../../../../../scripts/operations/checks/plan-review.js';
 import { checkAndPrepareDeploy } from '../../../../../scripts/operations/checks/prepare-deploy.js';

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { programVersion } from '../../../../../base/version.mjs';
-import { recordFile } from '../../../../../scripts/access/server-records.js';
-import { versionFile } from '../../../../../scripts/access/server-versions.js';
+import { recordFile, versionFile } from '../../../../../scripts/access/image/paths.js';
 import { declarationRecord } from '../../../../../scripts/operations/shared/declaration.js';
 import { repairOwnStack } from '../../../../../scripts/operations/deploy/repair-own-stack.js';
 import { isInOwnStack, refuseOwnStack } from '../../../../../scripts/operations/checks/stack-kind.js';

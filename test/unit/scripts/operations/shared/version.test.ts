@@ -9,7 +9,7 @@ import { readRecord, recordPath } from '../../../../../cluster/cluster-record.js
 import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import type { Docker } from '../../../../../scripts/access/docker.js';
-import { versionFile } from '../../../../../scripts/access/server-versions.js';
+import { versionFile } from '../../../../../scripts/access/image/paths.js';
 import { projectDirectory } from '../../../../../scripts/lib/paths.js';
 import {
   readClusterVersion,
