@@ -15,6 +15,7 @@ import { majorUpgrade } from './major-upgrade.js';
 import { outage } from './outage.js';
 import { patroni } from './patroni.js';
 import { pooler } from './pooler.js';
+import { requests } from './requests.js';
 import { restore } from './restore.js';
 import { revisions } from './revisions.js';
 import { rewind } from './rewind.js';
@@ -36,6 +37,7 @@ export const benchmarks: readonly Benchmark[] = [
   noOp,
   roles,
   everyday,
+  requests,
   idleStart,
   firstStart,
   plan,

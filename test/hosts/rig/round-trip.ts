@@ -14,8 +14,8 @@ const program = `
   };
   next(Number(count));`;
 
-/** Milliseconds of `count` round trips between two hosts. */
-export async function roundTrips(from: TestHost, to: TestHost, count: number): Promise<number[]> {
+/** Milliseconds of `count` round trips to a host. */
+export async function roundTrips(from: Pick<TestHost, 'inNetwork'>, to: TestHost, count: number): Promise<number[]> {
   const [nsenter, ...args] = from.inNetwork([process.execPath, '--eval', program, to.address, String(count)]);
   // the first includes ARP
   return (await mustRun(nsenter, args)).stdout.trim().split('\n').slice(1).map(Number);
