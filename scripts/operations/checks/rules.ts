@@ -1,6 +1,12 @@
 /**
  * The rules by which a deploy is refused before any server is touched, in order. The hooks apply them
  * (prepare-deploy.ts), and so does plan review, also from the state alone (plan-checks.ts).
+ *
+ * Three checks are no rows. For each, the hook and the review call the same function:
+ * - isNewerCluster() also stops a destroy and every command, and comes before a hook writes what the rules have found.
+ * - findObstacles(), for objects that the state lacks, holds only after Guard has swept those of a killed first deploy.
+ *   The ports and the shortages that Guard finds with them are the row `host`.
+ * - findPoolerRefusals() applies only if Terraform replaces the poolers, and must come before it removes them.
  */
 import { isActive } from '../../../cluster/hosts.js';
 import { requestedRestore } from '../backups/pending-restore.js';

@@ -1,9 +1,9 @@
 /** Finds out for plan review whether the cluster is newer than the program that has made the plan. Read-only. */
-import { compareVersions, programVersion } from '../../../base/version.mjs';
+import { programVersion } from '../../../base/version.mjs';
 import { openDocker } from '../../access/docker.js';
 import { UserError } from '../../lib/errors.js';
 import type { ClusterChanges } from '../../plan/changes.js';
-import { readClusterVersion } from '../shared/version.js';
+import { isNewerCluster, readClusterVersion } from '../shared/version.js';
 
 export async function checkVersion(
   prefix: string,
@@ -11,7 +11,7 @@ export async function checkVersion(
 ): Promise<{ newer?: string; unknown?: string[] }> {
   try {
     const cluster = await readClusterVersion(prefix, openDocker());
-    if (cluster === undefined || compareVersions(cluster, program) <= 0) return {};
+    if (!isNewerCluster(cluster, program)) return {};
     return {
       newer: `Cluster ${prefix} has version ${cluster}, which ${program} refuses to change. Get pgraft-cluster ${cluster} or newer.`,
     };

@@ -34,6 +34,11 @@ export async function refuseNewerCluster(prefix: string, docker: Docker, objects
   refuseNewer(prefix, await readClusterVersion(prefix, docker, objects));
 }
 
+/** Whether a program of version `program` refuses to change the cluster. */
+export function isNewerCluster(version: string | undefined, program: string): version is string {
+  return version !== undefined && compareVersions(version, program) > 0;
+}
+
 /**
  * Records this program's version in the existing volumes of the declared servers, and in cluster.json. It can be
  * repeated, and never lowers a version.
@@ -86,6 +91,6 @@ function versionOf(prefix: string, volumes: readonly VolumeVersion[]): string | 
 }
 
 function refuseNewer(prefix: string, version: string | undefined): void {
-  if (version === undefined || compareVersions(version, programVersion()) <= 0) return;
+  if (!isNewerCluster(version, programVersion())) return;
   throw new UserError(`nothing was changed: ${newerSentence(prefix, version, programVersion())}`);
 }
