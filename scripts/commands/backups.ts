@@ -14,7 +14,7 @@ import { pullArchives } from '../operations/backups/archive-record.js';
 import { locateArchive, storeText } from '../operations/backups/locate-archive.js';
 import { readBackupsOf } from '../operations/backups/make-backup.js';
 import { listArchive } from '../operations/backups/restore-data.js';
-import { chooseArchive, serverOnce } from '../operations/backups/restore.js';
+import { buildServer, chooseArchive } from '../operations/backups/restore.js';
 import { openStores } from '../operations/backups/store-files.js';
 import { unsealArchives } from '../operations/backups/unseal-archives.js';
 import { backupLines, momentText } from '../status/backup-lines.js';
@@ -24,6 +24,7 @@ import { sizeText } from '../status/format.js';
 import { withLive, type Live } from '../access/open.js';
 import { readCluster } from '../access/read.js';
 import { primaryOf } from '../access/view.js';
+import { once } from '../lib/once.js';
 
 const deadline = 10_000;
 
@@ -80,7 +81,7 @@ async function askStore(live: Live, settings: ClusterSettings) {
   const { from } = command.opts<Options>();
   const { prefix } = settings;
   const report = openReport(process.stderr);
-  const server = serverOnce(settings, report);
+  const server = once(async () => buildServer(settings, report));
   return withCancellation(async ({ end }) => {
     await unsealArchives(settings, { read: openStores(prefix, { server, end }), report });
     const recorded = await chooseArchive(live, settings, { from });

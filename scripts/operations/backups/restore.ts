@@ -45,6 +45,7 @@ import { objectsOf } from '../shared/labelled-objects.js';
 import { answeringObjects } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import { answeringEngines, firstServerId, openEngines, type Engines } from '../../access/engines.js';
+import { once } from '../../lib/once.js';
 
 export interface RestoreOptions {
   readonly moment: RecoveryTarget;
@@ -87,7 +88,7 @@ export async function prepareRestore(
   expectRestorable(moment, Date.now());
   const { archive } = await selectArchive(settings, {
     ...{ moment, from, option: '--from', isLost: false, docker: live.docker },
-    server: serverOnce(settings, report),
+    server: once(async () => buildServer(settings, report)),
     report,
     end,
   });
@@ -167,12 +168,6 @@ export async function buildServer(settings: ClusterSettings, report: Report): Pr
   const { server } = hookCluster(settings, imageTag(programDirectory, settings));
   await buildImage(server, { docker: await answeringEngines(openEngines()), report });
   return server;
-}
-
-/** buildServer() at the first call. */
-export function serverOnce(settings: ClusterSettings, report: Report): () => Promise<HookCluster['server']> {
-  let building: Promise<HookCluster['server']> | undefined;
-  return async () => (building ??= buildServer(settings, report));
 }
 
 /** The new cluster backs up to the same bucket, and the user may not have its keys at hand. */

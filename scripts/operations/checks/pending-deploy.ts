@@ -12,6 +12,7 @@ import { isRestoreDue } from '../backups/pending-restore.js';
 import type { End } from '../machines/reachability.js';
 import { endsOf } from '../machines/try-ports.js';
 import { findVersionChange, type VersionChange } from '../upgrade/check.js';
+import { once } from '../../lib/once.js';
 
 interface Given {
   readonly cluster: HookCluster;
@@ -59,9 +60,4 @@ export function openPendingDeploy(given: Given): PendingDeploy {
 function hasPassedTrial(cluster: HookCluster): boolean {
   const { tried } = readRecord(recordPath(projectDirectory, cluster.prefix));
   return tried?.settings === trialHash(cluster) && tried.problem === undefined;
-}
-
-function once<T>(read: () => Promise<T>): () => Promise<T> {
-  let reading: Promise<T> | undefined;
-  return async () => (reading ??= read());
 }

@@ -13,7 +13,7 @@ import { inheritedSettings } from '../../../state/archive-source.js';
 import { currentArchive } from '../../../state/archives.js';
 import { readBackupsOf } from '../make-backup.js';
 import { restoreData, restoredText } from '../restore-data.js';
-import { archiveLatestWal, buildServer, expectInRange, serverOnce, type RestoreOptions } from '../restore.js';
+import { archiveLatestWal, buildServer, expectInRange, type RestoreOptions } from '../restore.js';
 import { selectArchive } from '../select-archive.js';
 import { findOwner, readDestination, type Names } from './destination.js';
 import { dumpDatabase, findFormerDatabase, type Dump } from './dump.js';
@@ -21,6 +21,7 @@ import { dropUnfinishedCopies, loadCopy } from './load.js';
 import type { Session } from './programs.js';
 import { expectRoom } from './room.js';
 import { createTemporaryVolume, removeTemporaryServers, withTemporaryServer } from './temporary-server.js';
+import { once } from '../../../lib/once.js';
 
 export interface RestoredDatabase {
   readonly owner: string;
@@ -43,7 +44,10 @@ export async function restoreDatabase(
   const liveOwner = current && (await findOwner(primary, database, current.owner));
   if (current === undefined) report.note(`there is no database ${shownName(database)} now; the backup may have it`);
   const choice = { moment, from, option: '--from', isLost: false, docker, report, end };
-  const { archive } = await selectArchive(settings, { ...choice, server: serverOnce(settings, report) });
+  const { archive } = await selectArchive(settings, {
+    ...choice,
+    server: once(async () => buildServer(settings, report)),
+  });
   report.note(`restores from archive ${archive.name}`);
   const isCurrent = archive.name === currentArchive(prefix)?.name;
   const archived = isCurrent ? await archiveLatestWal(live, moment, report, allowPartial) : undefined;
