@@ -146,7 +146,7 @@ describe('a cluster whose users have revoked the rights of PUBLIC', () => {
     const primary = await project.primary();
     const sql = async (text: string) => project.sql(primary, text);
     await sql('grant connect on database postgres to public');
-    expect(await wrongDatabaseLogins(Number(new URL(await url('--read-only')).port), sql)).toEqual([]);
+    expect(await wrongDatabaseLogins({ port: Number(new URL(await url('--read-only')).port) }, sql)).toEqual([]);
   });
 
   it('is healthy without the role app and its database, and status prints no password and keeps no session', async () => {

@@ -43,7 +43,7 @@ describe('a cluster with poolers', () => {
   it('refuses a role that has lost a database, although the pool has a connection to it', async () => {
     const primary = await project.primary();
     const { port } = new URL(await url());
-    expect(await wrongDatabaseLogins(Number(port), async (text) => project.sql(primary, text))).toEqual([]);
+    expect(await wrongDatabaseLogins({ port: Number(port) }, async (text) => project.sql(primary, text))).toEqual([]);
   });
 
   it('asks a physical replication login for CONNECT, which the session address does not', async () => {
@@ -61,7 +61,7 @@ describe('a cluster with poolers', () => {
   it.each([[[]], [['--read-only']]])('refuses locked roles, and its console to all: %j', async (options) => {
     const primary = await project.primary();
     const { port } = new URL(await url(...options));
-    expect(await wrongLogins(Number(port), async (text) => project.sql(primary, text))).toEqual([]);
+    expect(await wrongLogins({ port: Number(port) }, async (text) => project.sql(primary, text))).toEqual([]);
   });
 
   it('refuses locked roles also when the lookup function gives them NULL or no row, as in an older backup', async () => {
@@ -73,7 +73,7 @@ describe('a cluster with poolers', () => {
       as 'select rolname::text, case when rolvaliduntil < now() then null else rolpassword end
             from pg_authid where rolname = role and rolcanlogin and rolconnlimit <> 0'`);
     try {
-      expect(await wrongLogins(Number(new URL(await url()).port), sql)).toEqual([]);
+      expect(await wrongLogins({ port: Number(new URL(await url()).port) }, sql)).toEqual([]);
     } finally {
       await sql(current);
     }

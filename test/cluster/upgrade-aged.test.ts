@@ -36,7 +36,8 @@ describe(`a cluster of ${released} with backups and poolers, after ${switchovers
     expect(status, output).toBe(0);
     return stdout;
   };
-  const logins = async () => wrongLogins(project.ports.postgres + 1000, async (text) => project.sqlAtPrimary(text));
+  const logins = async () =>
+    wrongLogins({ port: project.ports.postgres + 1000 }, async (text) => project.sqlAtPrimary(text));
 
   /** Each segment is replayed and archived before the next begins: the old version could overwrite it otherwise. */
   const writeWal = async () => {
@@ -112,7 +113,7 @@ describe(`a cluster of ${released} with backups and poolers, after ${switchovers
   it('then refuses locked roles', async () => {
     expect(await logins()).toEqual([]);
     expect(
-      await wrongDatabaseLogins(project.ports.postgres + 1000, async (text) => project.sqlAtPrimary(text)),
+      await wrongDatabaseLogins({ port: project.ports.postgres + 1000 }, async (text) => project.sqlAtPrimary(text)),
     ).toEqual([]);
   });
 

@@ -21,6 +21,11 @@ export async function objectsWith(filter: string): Promise<string[]> {
   return lists.flat().sort();
 }
 
+/** The options of `docker ps` for the servers of a cluster. */
+export function serversOf(prefix: string): string[] {
+  return ['--filter', `label=${clusterLabel}=${prefix}`, '--filter', 'label=pgraft.node'];
+}
+
 /** Waits for the locks of all clusters whose prefix begins so: that of a Terraform ends a moment after it. */
 export async function awaitUnlocked(prefix: string): Promise<void> {
   const filters = ['--filter', `name=${prefix}`, '--filter', `label=${lockLabel}`];

@@ -1,7 +1,7 @@
 /** A user's own app with the installed package: a test rewrites its main file, and the real Terraform applies it. */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
+import { removeAbandonedObjects, removeObjectsWith, serversOf } from './docker-objects.js';
 import { buildImageOf, ensureImage } from './image.js';
 import { unpackedProject, userEnvironment } from './packed-project.js';
 import { releasePorts, takePorts } from './ports.js';
@@ -213,10 +213,6 @@ export class OwnApp {
       rmSync(this.root, { recursive: true, force: true });
     }
   }
-}
-
-function serversOf(prefix: string): string[] {
-  return ['--filter', `label=pgraft.cluster=${prefix}`, '--filter', 'label=pgraft.node'];
 }
 
 function succeeded(ended: Ended): Ended {

@@ -7,8 +7,8 @@ import { eventually } from './eventually.js';
 /** Runs statements as superuser on the primary, and returns the value that they select. */
 type Sql = (text: string) => Promise<string>;
 
-/** Of 127.0.0.1. A number is a port without TLS. */
-type Pooler = number | Pick<pg.ClientConfig, 'port' | 'ssl'>;
+/** Of 127.0.0.1. */
+type Pooler = Pick<pg.ClientConfig, 'port' | 'ssl'>;
 
 interface Login {
   readonly user: string;
@@ -148,8 +148,7 @@ async function replicate(sql: Sql, statements: readonly string[]): Promise<void>
 /** @returns `admitted`, or the error */
 async function attempt(pooler: Pooler, { database = 'postgres', ...login }: Login): Promise<string> {
   const timeouts = { connectionTimeoutMillis: deadline, query_timeout: deadline };
-  const address = typeof pooler === 'number' ? { port: pooler } : pooler;
-  const client = new pg.Client({ host: '127.0.0.1', ...address, database, ...login, ...timeouts });
+  const client = new pg.Client({ host: '127.0.0.1', ...pooler, database, ...login, ...timeouts });
   try {
     await client.on('error', () => undefined).connect();
     await client.query(database === 'pgbouncer' ? 'show version' : 'select 1');

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { withLock } from '../../base/lock.mjs';
-import { removeObjectsWith } from './docker-objects.js';
+import { removeObjectsWith, serversOf } from './docker-objects.js';
 import { eventually } from './eventually.js';
 import { ensureImage } from './image.js';
 import { docker, mustRun, run } from './shell.js';
@@ -68,20 +68,18 @@ export class S3Store {
 
   /** Runs `deploy`, and joins the network of cluster `prefix` as soon as that exists. */
   async during<T>(prefix: string, deploy: () => Promise<T>): Promise<T> {
-    const state = { ended: false };
-    const deploying = deploy().finally(() => (state.ended = true));
-    const joins = async () => state.ended || (await run('docker', this.connectTo(prefix))).status === 0;
-    return (await Promise.all([deploying, eventually(`the network of ${prefix}`, joins, Boolean, 300_000)]))[0];
+    const joins = async () => (await run('docker', this.connectTo(prefix))).status === 0;
+    return alongside(deploy, `the network of ${prefix}`, joins);
   }
 
   /** Runs `destroy`, and leaves the network of cluster `prefix` once its servers are gone: until then they archive. */
   async until<T>(prefix: string, destroy: () => Promise<T>): Promise<T> {
-    const state = { ended: false };
-    const destroying = destroy().finally(() => (state.ended = true));
-    const servers = ['ps', '--quiet', '--filter', `label=pgraft.cluster=${prefix}`, '--filter', 'label=pgraft.node'];
-    const areGone = async () => state.ended || (await docker(...servers)) === '';
-    const leaving = eventually(`the servers of ${prefix} to go`, areGone, Boolean, 300_000);
-    return (await Promise.all([destroying, leaving.then(async () => this.leave(prefix))]))[0];
+    const leaves = async () => {
+      if ((await docker('ps', '--quiet', ...serversOf(prefix))) !== '') return false;
+      await this.leave(prefix);
+      return true;
+    };
+    return alongside(destroy, `the servers of ${prefix} to go`, leaves).finally(async () => this.leave(prefix));
   }
 
   /** Deletes files of the bucket. The store restarts, because it caches their names. */
@@ -110,6 +108,14 @@ export class S3Store {
     await removeObjectsWith(`name=${this.name}`);
     rmSync(this.directory, { recursive: true, force: true });
   }
+}
+
+/** Runs `work`, and meanwhile repeats `attempt` until that succeeds or the work has ended. */
+async function alongside<T>(work: () => Promise<T>, what: string, attempt: () => Promise<boolean>): Promise<T> {
+  const state = { ended: false };
+  const working = work().finally(() => (state.ended = true));
+  const isDone = async () => state.ended || attempt();
+  return (await Promise.all([working, eventually(what, isDone, Boolean, 300_000)]))[0];
 }
 
 /** Writes store.pem and store.key. @param name or address */
