@@ -186,7 +186,12 @@ export class OwnApp {
 
   /** Run `text` in database `app` of the primary. One row a line. @throws Error when no server is the primary */
   async sql(text: string, prefix = this.prefix): Promise<string> {
-    return docker('exec', await this.primary(prefix), ...psql, text);
+    return this.sqlOn(await this.primary(prefix), text);
+  }
+
+  /** As sql(), in that container. */
+  async sqlOn(server: string, text: string): Promise<string> {
+    return docker('exec', server, ...psql, text);
   }
 
   /** Its container. @throws Error when no server is the primary */
