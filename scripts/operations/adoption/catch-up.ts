@@ -95,7 +95,7 @@ export async function catchUpForPlan(given: ClusterSettings, tools: Tools): Prom
   const what = commandName('plan');
   // compared again, since a deploy may have ended in between
   const locked = async () => (await catchUpForDeploy(settings, tools)).settings;
-  return orWarning(settings, tools, async () => withLocks({ prefix, what, docker: tools.docker }, locked));
+  return orWarning(settings, tools, async () => withLocks({ prefix, what, docker: tools.docker }, () => locked));
 }
 
 async function compare(prefix: string, { docker }: Tools): Promise<Standing & { readonly isNewHere: boolean }> {

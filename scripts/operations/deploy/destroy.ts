@@ -52,7 +52,7 @@ export async function destroyCluster(
   const what = commandName('destroy');
   const removal = async () =>
     remove(settings, before, { program, progress, docker, isConfirmed: confirmed !== undefined });
-  return withLocks({ prefix: settings.prefix, what, docker }, removal);
+  return withLocks({ prefix: settings.prefix, what, docker }, () => removal);
 }
 
 interface RemovalTools {

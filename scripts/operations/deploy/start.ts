@@ -27,7 +27,7 @@ import { withDeployedLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { rebuildDeployedImage } from '../machines/build-image.js';
-import { enter, refuseWhileChanging } from '../entry/enter.js';
+import { prepareAndEnter, refuseWhileChanging } from '../entry/enter.js';
 import { expectAnswering, expectFitMachines, expectMarkedMayGo } from '../checks/expect-machines.js';
 import { reconcileAll } from '../reconcile/reconcile.js';
 import { repairRole } from '../reconcile/repairs.js';
@@ -86,7 +86,7 @@ async function checkAndStart(given: ClusterSettings, options: StartOptions): Pro
       return startClusterLocked(settings, cluster, terraform, { ...options, isNewHere });
     };
   };
-  return enter('start', { prefix, what: commandName('start'), prepare }, async (deploy) => deploy());
+  return prepareAndEnter('start', { prefix, what: commandName('start') }, prepare);
 }
 
 function clusterOf(settings: ClusterSettings): HookCluster {

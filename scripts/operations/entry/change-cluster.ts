@@ -36,7 +36,7 @@ export async function changeCluster<T>(
   refuseDuringRollingUpdate(prefix);
   // a file that cannot be read is named in every mode, before a refusal advises a command that would stop at it
   readSecrets(secretsPath(prefix));
-  return enter(command, { prefix, what, stoppable }, async (_, cancellation) =>
+  return enter(command, { prefix, what, stoppable }, async (cancellation) =>
     withLive(settings, async (live) => work(live, { settings, report: openReport(), cancellation })),
   );
 }

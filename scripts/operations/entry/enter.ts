@@ -8,7 +8,7 @@ import { lockMachines } from '../machines/lock.js';
 import { refuseNewerCluster } from '../shared/version.js';
 import { commandModes, refusalOf, type Command } from './command-modes.js';
 
-interface Entry<Prepared> {
+interface Entry {
   readonly prefix: string;
   /** The command line, shown by commands that find a lock taken. */
   readonly what: string;
@@ -16,34 +16,34 @@ interface Entry<Prepared> {
   readonly docker?: Docker;
   /** Whether the work handles Ctrl-C; otherwise Ctrl-C ends the process. @default false */
   readonly stoppable?: boolean;
-  /** Runs between the two locks, for checks whose failure must leave no directory. @default - nothing does */
-  readonly prepare?: () => Promise<Prepared>;
 }
 
-type Work<T, Prepared> = (prepared: Prepared, cancellation: Cancellation) => Promise<T>;
+type Work<T> = (cancellation: Cancellation) => Promise<T>;
+
+/** Returns the work. It runs between the two locks, so that its failure leaves no directory. */
+type Prepare<T> = () => Work<T> | Promise<Work<T>>;
 
 /** withLocks(), and admit() under the first lock. @throws as those do; nothing was changed */
-export async function enter<T, Prepared = undefined>(
-  command: Command,
-  entry: Entry<Prepared>,
-  work: Work<T, Prepared>,
-): Promise<T> {
-  const prepare = async () => {
+export async function enter<T>(command: Command, entry: Entry, work: Work<T>): Promise<T> {
+  return prepareAndEnter(command, entry, () => work);
+}
+
+export async function prepareAndEnter<T>(command: Command, entry: Entry, prepare: Prepare<T>): Promise<T> {
+  return withLocks(entry, async () => {
     await admit(command, entry.prefix, entry.docker ?? openDocker());
-    return (await entry.prepare?.()) as Prepared;
-  };
-  return withLocks({ ...entry, prepare }, work);
+    return prepare();
+  });
 }
 
 /**
- * Runs `work` under the lock on the machines, and then this checkout's operation lock. That one comes last, because it
+ * Runs the work under the lock on the machines, and then this checkout's operation lock. That one comes last, because it
  * creates the cluster's directory.
  *
  * @throws UserError naming the operation in progress, or the machines that do not answer
  */
-export async function withLocks<T, Prepared = undefined>(
-  { prefix, what, docker, stoppable = false, prepare }: Entry<Prepared>,
-  work: Work<T, Prepared>,
+export async function withLocks<T>(
+  { prefix, what, docker, stoppable = false }: Entry,
+  prepare: Prepare<T>,
 ): Promise<T> {
   // this needs no engine, and so answers at once
   refuseDuringOperation(prefix);
@@ -51,8 +51,8 @@ export async function withLocks<T, Prepared = undefined>(
   // The release takes a moment. A signal then, such as npm's copy of a Ctrl-C, must not hide the outcome.
   const locked = async (cancellation: Cancellation) => {
     try {
-      const prepared = (await prepare?.()) as Prepared;
-      return await withOperation(prefix, what, async () => work(prepared, cancellation));
+      const work = await prepare();
+      return await withOperation(prefix, what, async () => work(cancellation));
     } finally {
       await lock.release();
     }

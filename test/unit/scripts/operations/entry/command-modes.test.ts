@@ -12,7 +12,7 @@ import { isRefusal } from '../../../../../scripts/lib/errors.js';
 import { clusterDirectory, projectDirectory, writePrivateFile } from '../../../../../scripts/lib/paths.js';
 import { changeCluster } from '../../../../../scripts/operations/entry/change-cluster.js';
 import { commandModes, refusalOf, type Command } from '../../../../../scripts/operations/entry/command-modes.js';
-import { admit, enter } from '../../../../../scripts/operations/entry/enter.js';
+import { admit, prepareAndEnter } from '../../../../../scripts/operations/entry/enter.js';
 import { withModesTable } from '../../../../../scripts/operations/entry/modes-table.js';
 import { beginFirstDeploy, changeRecord } from '../../../../../scripts/state/deploy-record.js';
 import { secretsPath } from '../../../../../scripts/state/secrets.js';
@@ -209,7 +209,7 @@ describe('a played cluster', () => {
     const world = new FakeWorld();
     const site = world.addCluster('db');
     const prepare = async () => Promise.reject(new Error('the port is taken'));
-    const start = async () => enter('start', { prefix: 'db', what: 'start', prepare }, async () => Promise.resolve());
+    const start = async () => prepareAndEnter('start', { prefix: 'db', what: 'start' }, prepare);
     await expect(world.command(site, start)).rejects.toThrow('the port is taken');
     expect(existsSync(clusterDirectory('db'))).toBe(false);
   });
