@@ -36,3 +36,12 @@ export function isRefusal(error: unknown): error is UserError {
 export function unlessRefusal(error: unknown): void {
   if (!isRefusal(error)) throw error;
 }
+
+/** Undefined if `read` throws, for whatever reason. */
+export function orUndefined<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

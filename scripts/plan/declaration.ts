@@ -4,6 +4,7 @@ import { hookClusterVariable, hookInputVariable, readHookCall, type HookCluster 
 import { hookEngineVariable, providerVariables, stackOfUnknownEngine } from '../../base/provider-engine.mjs';
 import { hookAddress } from '../../cluster/hooks.js';
 import type { TerraformPlan } from './terraform-plan.js';
+import { orUndefined } from '../lib/errors.js';
 
 export interface Declaration {
   /** Undefined if the hooks of the plan are those of another version, whose rules are not ours. */
@@ -37,12 +38,4 @@ export function declarationOf(prefix: string, { declared }: TerraformPlan): Decl
       ...(home !== undefined && { PGRAFT_HOME: home }),
     },
   };
-}
-
-function orUndefined<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

@@ -1,4 +1,5 @@
 /** The inputs and findings of a review, and the facts it derives from the running cluster. Pure. */
+import type { DeployedCluster } from '../state/terraform-state.js';
 import type { Machine } from '../../cluster/hosts.js';
 import type { StandbySettings } from '../../cluster/settings/standby.js';
 import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
@@ -24,13 +25,6 @@ export type Situation =
   | { readonly kind: 'absent' }
   | { readonly kind: 'unknown'; readonly problem: string; readonly withoutDocker: boolean };
 
-/** Another cluster of the same checkout. */
-export interface OtherCluster {
-  readonly prefix: string;
-  readonly servers: readonly string[];
-  readonly volumes: readonly string[];
-}
-
 /** A requested restore acts only if no volume has data. */
 export type PlannedRestore =
   { readonly acts: true; readonly source: string; readonly warning?: string | undefined } | { readonly acts: false };
@@ -52,7 +46,7 @@ export interface ReviewInput {
   readonly standbyOf?: StandbySettings | undefined;
   /** Why Terraform has trusted its state. @default - it has refreshed it, or the situation tells why not */
   readonly unrefreshed?: string | undefined;
-  readonly others: readonly OtherCluster[];
+  readonly others: readonly DeployedCluster[];
   /** Ports and names already in use, which make a deploy refuse to create anything; one sentence each. */
   readonly obstacles: readonly string[];
   /** What the hooks would refuse the declared cluster for, in their own words. @default - nothing */

@@ -10,6 +10,7 @@ import { settingTriggers } from '../../cluster/join-triggers.js';
 import { placementTriggers } from '../../cluster/preferred-primary.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { definitionLabel, exportersOf } from '../../cluster/topology.js';
+import { orUndefined } from '../lib/errors.js';
 
 /** A state has the type of a hook's values beside them. */
 const dynamic = z.object({ value: z.record(z.string(), z.unknown()) }).nullish();
@@ -79,9 +80,5 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, setti
 function resourcesIn(state: string): z.infer<typeof schema>['resources'] | undefined {
   // Terraform creates an empty file in order to lock it
   if (state === '') return [];
-  try {
-    return schema.parse(JSON.parse(state)).resources;
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => schema.parse(JSON.parse(state)).resources);
 }

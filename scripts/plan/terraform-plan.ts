@@ -1,7 +1,7 @@
 /** Parses the parts of `terraform show -json` that the review uses. Pure. */
 import * as z from 'zod';
 import { reportsLoss } from '../../cluster/marker.js';
-import { UserError } from '../lib/errors.js';
+import { orUndefined, UserError } from '../lib/errors.js';
 
 const attributes = z.record(z.string(), z.unknown());
 const change = z.object({
@@ -81,7 +81,7 @@ export interface TerraformPlan {
 
 /** @throws UserError when it is not a complete plan in the form that Terraform 1 writes */
 export function readPlan(json: string): TerraformPlan {
-  const result = schema.safeParse(parse(json));
+  const result = schema.safeParse(orUndefined((): unknown => JSON.parse(json)));
   if (!result.success) {
     const cause = z.prettifyError(result.error).replaceAll('\n', ' ');
     throw new UserError(`terraform show -json answered in a form we do not know: ${cause}; use Terraform 1.9 or newer`);
@@ -124,20 +124,11 @@ function environmentOf(first: unknown): Record<string, string> {
   );
 }
 
-function referencesIn(expression: unknown): string[] {
+export function referencesIn(expression: unknown): string[] {
   if (typeof expression !== 'object' || expression === null) return [];
   return Object.entries(expression).flatMap(([key, value]) =>
     key === 'references' ? (z.array(z.string()).safeParse(value).data ?? []) : referencesIn(value),
   );
-}
-
-/** Returns undefined for invalid JSON, which the schema then rejects. */
-function parse(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return undefined;
-  }
 }
 
 function resourceChange({ address, change: planned, action_reason: reason }: z.infer<typeof resource>): ResourceChange {

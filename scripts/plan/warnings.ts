@@ -1,4 +1,5 @@
 /** Finds risks to report before a plan is applied. Destructive changes are in blockers.ts. Pure. */
+import type { DeployedCluster } from '../state/terraform-state.js';
 import { commandName, projectNoun } from '../../base/commands.mjs';
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
 import { limitChanges } from '../../cluster/settings/postgres.js';
@@ -15,16 +16,7 @@ import { preferenceWarnings } from './preferred-primary.js';
 import type { Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import { declaredVoters, getsVote, isForReports } from './report-replicas.js';
-import {
-  doubt,
-  refused,
-  stopsAt,
-  finding,
-  type Facts,
-  type Finding,
-  type OtherCluster,
-  type ReviewInput,
-} from './situation.js';
+import { doubt, refused, stopsAt, finding, type Facts, type Finding, type ReviewInput } from './situation.js';
 import { containers, count, list } from './format.js';
 import { passiveRole } from './standby.js';
 import { upgradeWarnings } from './upgrade.js';
@@ -393,7 +385,7 @@ function otherWarnings({ prefix, changes, others, removed = [] }: ReviewInput): 
   ];
 }
 
-function otherWarning(prefix: string, { prefix: other, servers, volumes }: OtherCluster): string {
+function otherWarning(prefix: string, { prefix: other, servers, volumes }: DeployedCluster): string {
   return (
     `This is another cluster than ${other}, which this ${projectNoun} has deployed and which stays as it is, with ` +
     `${count(servers.length, 'server')} (${list(servers)}) and its data in ${list(volumes)}. Nothing of that is copied to ${prefix}. ` +

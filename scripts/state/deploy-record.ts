@@ -58,28 +58,18 @@ export function hasPassedInThisRun(prefix: string): boolean {
   return tried?.run?.pid === pid && tried.run.started === started && tried.problem === undefined;
 }
 
-/** One field of the record, for code that needs no other. */
-interface RecordField<T> {
-  read(): T | undefined;
-  write(value: T): void;
+export interface DeployRecord {
+  read(): readonly string[] | undefined;
+  write(ids: readonly string[]): void;
   forget(): void;
 }
 
-export type DeployRecord = RecordField<readonly string[]>;
-
 /** The containers that Terraform did not know when the last deploy began; undefined before the first one. */
 export function openDeployRecord(prefix: string): DeployRecord {
-  return openField(prefix, 'unmanaged');
-}
-
-function openField<K extends keyof ClusterRecord>(
-  prefix: string,
-  field: K,
-): RecordField<NonNullable<ClusterRecord[K]>> {
-  const write = (value?: ClusterRecord[K]) => {
-    changeRecord(prefix, { [field]: value });
+  const write = (unmanaged?: readonly string[]) => {
+    changeRecord(prefix, { unmanaged });
   };
-  return { read: () => readRecord(recordPath(projectDirectory, prefix))[field] ?? undefined, write, forget: write };
+  return { read: () => readRecord(recordPath(projectDirectory, prefix)).unmanaged, write, forget: write };
 }
 
 /** Call only right after the guards have passed: any unmanaged object that appears later belongs to this deploy. */

@@ -12,7 +12,7 @@ import { markerAddress } from '../../cluster/marker.js';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { terraformWithin } from '../lib/operation.js';
-import { UserError } from '../lib/errors.js';
+import { orUndefined, UserError } from '../lib/errors.js';
 import { projectDirectory, writePrivateFile } from '../lib/paths.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 
@@ -64,13 +64,8 @@ export interface DeployedObject {
 }
 
 /** The resources of all providers in the state, except hooks. @throws UserError when the state is damaged */
-export async function deployedObjects(
-  path: string,
-  clock: Clock = systemClock,
-  isWorking: IsWorking = isTerraformWorking,
-): Promise<DeployedObject[]> {
-  if (!existsSync(path) || isUnwritten(path)) return [];
-  const { resources } = await readCompleteState(path, clock, isWorking);
+export async function deployedObjects(path: string, clock?: Clock, isWorking?: IsWorking): Promise<DeployedObject[]> {
+  const { resources = [] } = (await readState(path, clock, isWorking)) ?? {};
   return resources
     .filter(({ type }) => type !== 'terraform_data')
     .flatMap(({ type, instances }) =>
@@ -80,24 +75,20 @@ export async function deployedObjects(
 
 /** Undefined if the state is missing or has no resource. @throws UserError when it is damaged */
 export async function stateRevision(path: string): Promise<{ lineage: string; serial: number } | undefined> {
-  if (!existsSync(path) || isUnwritten(path)) return undefined;
-  const { lineage, serial, resources } = await readCompleteState(path, systemClock, isTerraformWorking);
-  return resources.length === 0 ? undefined : { lineage, serial };
+  const state = await readState(path);
+  return state?.resources.length ? { lineage: state.lineage, serial: state.serial } : undefined;
 }
 
 /** The id of the marker in the state file `path`, if it has one. @throws UserError when the state is damaged */
 export async function deployedMarker(path: string): Promise<string | undefined> {
-  if (!existsSync(path) || isUnwritten(path)) return undefined;
-  const { resources } = await readCompleteState(path, systemClock, isTerraformWorking);
+  const { resources = [] } = (await readState(path)) ?? {};
   const marker = resources.find(({ type, name = '' }) => `${type}.${name}` === markerAddress('marker'));
   return marker?.instances[0]?.attributes?.id ?? undefined;
 }
 
 /** Whether a destroy of cluster `prefix` runs the hook Teardown. @throws UserError when the state is damaged */
 export async function hasTeardown(prefix: string): Promise<boolean> {
-  const path = statePath(projectDirectory, prefix);
-  if (!existsSync(path) || isUnwritten(path)) return false;
-  const { resources } = await readCompleteState(path, systemClock, isTerraformWorking);
+  const { resources = [] } = (await readState(statePath(projectDirectory, prefix))) ?? {};
   return resources.some(({ name, instances }) => name === 'teardown' && instances.length > 0);
 }
 
@@ -133,14 +124,13 @@ export async function expectOwnStates(prefix: string): Promise<void> {
 /** Copy the current state to its backup. Hooks call this after a resource was created. */
 export async function backUpState(prefix: string, root = projectDirectory): Promise<void> {
   const path = statePath(root, prefix);
-  if (!existsSync(path) || isUnwritten(path)) return;
-  const { text } = await readCompleteState(path, systemClock, isTerraformWorking);
-  writePrivateFile(`${path}.backup`, text);
+  const state = await readState(path);
+  if (state !== undefined) writePrivateFile(`${path}.backup`, state.text);
 }
 
 /** Remove the state of the separate image stack of version 0.1.0. It held only the image. */
-export function forgetFormerState(prefix: string, root = projectDirectory): void {
-  const path = join(dirname(statePath(root, prefix)), 'terraform.image.tfstate');
+export function forgetFormerState(prefix: string): void {
+  const path = join(dirname(statePath(projectDirectory, prefix)), 'terraform.image.tfstate');
   for (const name of [path, `${path}.backup`, lockInfoPath(path)]) rmSync(name, { force: true });
 }
 
@@ -150,7 +140,12 @@ function isUnwritten(path: string): boolean {
 }
 
 /** @throws UserError when the state stays invalid, unless a killed Terraform left it and it can be restored */
-async function readCompleteState(path: string, clock: Clock, isWorking: IsWorking): Promise<State> {
+async function readState(
+  path: string,
+  clock = systemClock,
+  isWorking = isTerraformWorking,
+): Promise<State | undefined> {
+  if (!existsSync(path) || isUnwritten(path)) return undefined;
   // fail immediately on another user's file: waiting would not help
   accessSync(path, constants.R_OK);
   const fix = `${path} is damaged; put ${path}.backup in its place, the last complete state`;
@@ -181,18 +176,10 @@ class EncryptedStateError extends UserError {
 /** @throws EncryptedStateError because an encrypted state would otherwise parse as an empty one */
 function probeState(path: string): ProbeResult<State> {
   const text = readFileSync(path, 'utf8');
-  const content = parsed(text);
+  const content = orUndefined((): unknown => JSON.parse(text));
   if (encrypted.safeParse(content).success) throw new EncryptedStateError(path);
   const state = schema.safeParse(content);
   return state.success ? found({ text, ...state.data }) : notYet('it is not a Terraform state');
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Restore the backup. If there is none, Terraform was killed before the first deploy created anything. */

@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { readTextFile } from '../../base/text-file.mjs';
 import { authorityFile } from '../../cluster/tls.js';
 import { certificatesIn, firstIn, namesMissing, pemOf, someNameOf } from '../../cluster/certificates.js';
-import { UserError } from '../lib/errors.js';
+import { orUndefined, UserError } from '../lib/errors.js';
 import { clusterDirectory, removePrivateFile, writePrivateFile } from '../lib/paths.js';
 
 /**
@@ -22,13 +22,7 @@ export const stages = [
   { links: 'require', clients: 'require' },
 ] as const;
 
-const certificates = z.string().refine((pem) => {
-  try {
-    return certificatesIn(pem).length > 0;
-  } catch {
-    return false;
-  }
-});
+const certificates = z.string().refine((pem) => orUndefined(() => certificatesIn(pem).length > 0) ?? false);
 
 const schema = z.object({
   /** PEM, like the others. */

@@ -5,6 +5,7 @@ import { writeOnVolume } from '../access/verification-record.js';
 import { deadlineFor } from './inspection.js';
 import { progressSchema, type Progress } from './progress.js';
 import type { Server } from './replay.js';
+import { orUndefined } from '../lib/errors.js';
 
 const path = '/var/lib/postgresql/cluster/verification-progress.json';
 
@@ -13,11 +14,8 @@ export async function readProgress(sql: Sql, { endpoint }: Server): Promise<Prog
   const text = "select encode(pg_read_binary_file($1, true), 'base64') as bytes";
   const [row] = await sql.query(endpoint, text, { values: [path], deadline: deadlineFor() });
   if (typeof row?.['bytes'] !== 'string' || row['bytes'] === '') return undefined;
-  try {
-    return progressSchema.parse(JSON.parse(Buffer.from(row['bytes'], 'base64').toString()));
-  } catch {
-    return 'unreadable';
-  }
+  const json = Buffer.from(row['bytes'], 'base64').toString();
+  return orUndefined(() => progressSchema.parse(JSON.parse(json))) ?? 'unreadable';
 }
 
 /** @param progress undefined to discard it @returns why that failed; undefined if it did not */

@@ -19,6 +19,7 @@ import { placementTriggers } from '../../../cluster/preferred-primary.js';
 import { definitionLabel, maximumNodes, volumeName } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../preflight/guards.js';
 import type { Container } from '../../access/docker.js';
+import { referencesIn } from '../../plan/terraform-plan.js';
 
 const values = z.record(z.string(), z.unknown());
 const addressed = z.object({ address: z.string() });
@@ -305,11 +306,4 @@ function dependenciesIn(plan: Plan): (address: string) => string[] {
     follow(address);
     return [...all].sort();
   };
-}
-
-function referencesIn(expressions: unknown): string[] {
-  if (typeof expressions !== 'object' || expressions === null) return [];
-  return Object.entries(expressions).flatMap(([key, value]) =>
-    key === 'references' && Array.isArray(value) ? (value as string[]) : referencesIn(value),
-  );
 }

@@ -1,6 +1,5 @@
 /** The common wrapper of all commands that change a running cluster. */
 import { loadSettings } from '../../../cluster/settings/load.js';
-import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { refuseDuringRollingUpdate } from '../../lib/operation.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { openReport, type Report } from '../../lib/report.js';
@@ -11,7 +10,6 @@ import type { Command } from './command-modes.js';
 import { enter, refuseWhileChanging } from './enter.js';
 
 export interface ChangeTools {
-  readonly settings: ClusterSettings;
   readonly report: Report;
   /** Signals that the user has pressed Ctrl-C. */
   readonly cancellation: Cancellation;
@@ -37,6 +35,6 @@ export async function changeCluster<T>(
   // a file that cannot be read is named in every mode, before a refusal advises a command that would stop at it
   readSecrets(secretsPath(prefix));
   return enter(command, { prefix, what, stoppable }, async (cancellation) =>
-    withLive(settings, async (live) => work(live, { settings, report: openReport(), cancellation })),
+    withLive(settings, async (live) => work(live, { report: openReport(), cancellation })),
   );
 }

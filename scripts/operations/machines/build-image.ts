@@ -36,8 +36,6 @@ interface BuildTools {
   readonly report: Report;
   /** With `hosts`, an image is copied from here if no machine has it. @default - this machine's engine */
   readonly local?: Engine;
-  /** The machine that should not build. @default - that of the cluster's primary */
-  readonly busyMachine?: () => Promise<number | undefined>;
 }
 
 /** Beside a server, a build gets the processor time that is left over. BuildKit ignores both limits. */
@@ -79,7 +77,7 @@ export async function buildCompanionImage(prefix: string, companion: Companion, 
  * @returns the engines that got a copy
  */
 async function provide(subject: string, wanted: Build, tools: BuildTools): Promise<Engine[]> {
-  const { docker, report, local, busyMachine = machineOfPrimary } = tools;
+  const { docker, report, local } = tools;
   const { image } = wanted;
   const has = await Promise.all(docker.engines.map(async (engine) => engine.hasImage(image)));
   const having = docker.engines.filter((_, index) => has[index]);
@@ -91,7 +89,7 @@ async function provide(subject: string, wanted: Build, tools: BuildTools): Promi
       throw error instanceof UserError ? new UserError(`no server was changed: ${error.message}`) : error;
     });
   const build = async (progress: (line: string) => void) => {
-    const busy = lacking.length > 1 ? await busyMachine() : undefined;
+    const busy = lacking.length > 1 ? await machineOfPrimary() : undefined;
     const builder = lacking.find(({ machine }) => machine?.id !== busy) ?? first;
     try {
       return await buildOn(builder, wanted, progress);

@@ -9,7 +9,7 @@ import { preferredOrLatest } from '../../access/server-volumes.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import type { Engine } from '../../access/engine.js';
 import { within } from '../../lib/clock.js';
-import { messageOf } from '../../lib/errors.js';
+import { messageOf, orUndefined } from '../../lib/errors.js';
 
 /** Its value is the holder as JSON. The container lacks the cluster's label, so that nothing takes it for a leftover. */
 export const lockLabel = 'pgraft.lock';
@@ -35,12 +35,8 @@ export function holderHere(what: string, owner: Holder['owner']): Holder {
 }
 
 function userName(): string {
-  try {
-    return userInfo().username;
-  } catch {
-    // as in a container that runs under an id without a name
-    return String(process.getuid?.() ?? '');
-  }
+  // as in a container that runs under an id without a name
+  return orUndefined(() => userInfo().username) ?? String(process.getuid?.() ?? '');
 }
 
 export function lockName(prefix: string): string {
@@ -64,7 +60,7 @@ export async function examine(prefix: string, engine: Engine): Promise<Place> {
       engine.rows(['ps', '--all', '--filter', `name=^/?${lockName(prefix)}$`, '--format', format]),
       findImage(prefix, engine),
     ]);
-    const holder = readHolder(label);
+    const holder = orUndefined(() => holderSchema.parse(JSON.parse(label)));
     const isIdle = holder !== undefined && ['created', 'exited', 'dead'].includes(state);
     // without force: if its holder starts it in this moment, it stays
     const isGone = id === undefined || (isIdle && (await engine.remove('container', [id])).ok);
@@ -81,14 +77,6 @@ async function findImage(prefix: string, engine: Engine): Promise<string | undef
   const filters = ['--filter', `label=${clusterLabel}=${prefix}`, '--filter', `label=${nodeLabel}`];
   const [[image] = []] = await engine.rows(['ps', '--all', ...filters, '--format', '{{.Image}}']);
   return image ?? preferredOrLatest(engine);
-}
-
-function readHolder(label: string): Holder | undefined {
-  try {
-    return holderSchema.parse(JSON.parse(label));
-  } catch {
-    return undefined;
-  }
 }
 
 export interface Part {

@@ -24,30 +24,30 @@ const openArchive = 'source "$(command -v pgraft-node)"; ! has_store || open_arc
 /** A failure is a warning, because the recovery has to go on. */
 export async function settlePasswords(live: Live, primary: string, report: Report): Promise<void> {
   const { prefix, docker } = live;
-  const attempt = async (risk: string, work: () => Promise<unknown>) =>
-    work().catch((error: unknown) => {
-      if (error instanceof InterruptedError) throw error;
-      report.note(`warning: ${risk}: ${messageOf(error)}`);
-    });
   const rotate = commandName('rotate-password');
-  await attempt(`a credentials volume may have a password that does not work, until ${rotate}`, async () =>
+  await attempt(report, `a credentials volume may have a password that does not work, until ${rotate}`, async () =>
     updateCredentials(live, report),
   );
-  await attempt('the archive may lack the passwords', async () => {
+  await attempt(report, 'the archive may lack the passwords', async () => {
     // storePasswords() names the cause if that fails
     await docker.exec(primary, ['bash', '-c', openArchive], { deadline });
     await storePasswords(prefix, docker, report);
   });
-  await attempt(`some servers may lack the records until ${commandName('start')}`, async () =>
+  await attempt(report, `some servers may lack the records until ${commandName('start')}`, async () =>
     spreadServerRecords(prefix, docker),
   );
 }
 
 /** Call it when the other servers have joined: each has kept its own rules. A failure is a warning. */
 export async function settleCertificates(live: Live, report: Report): Promise<void> {
-  await acceptCertificates(live, report).catch((error: unknown) => {
+  const risk = `a server may accept other client certificates than the roles have, until ${commandName('start')}`;
+  await attempt(report, risk, async () => acceptCertificates(live, report));
+}
+
+/** A failure is a warning that names the `risk`. */
+async function attempt(report: Report, risk: string, work: () => Promise<unknown>): Promise<void> {
+  await work().catch((error: unknown) => {
     if (error instanceof InterruptedError) throw error;
-    const risk = `a server may accept other client certificates than the roles have, until ${commandName('start')}`;
     report.note(`warning: ${risk}: ${messageOf(error)}`);
   });
 }
