@@ -15,7 +15,7 @@ import { knownSecrets } from '../state/secrets.js';
 import { planReview } from '../operations/checks/plan-review.js';
 import { startCluster } from '../operations/deploy/start.js';
 import { handOverLogins } from '../operations/deploy/hand-over-logins.js';
-import { finishedIn } from '../operations/deploy/deploy-lines.js';
+import { showLines } from '../operations/deploy/deploy-lines.js';
 import { refuseOwnStack } from '../operations/checks/stack-kind.js';
 import { whyStop } from '../plan/gate.js';
 import { besideOthers } from '../plan/limits.js';
@@ -94,10 +94,7 @@ async function deployStandalone(): Promise<void> {
       throw new UserError('nothing was deployed: the settings were edited during the review; run this again');
     handOverLogins(settings.prefix);
   };
-  const output = (line: string) => {
-    const finished = finishedIn(line, settings.prefix);
-    if (finished !== undefined) report.note(finished);
-  };
+  const output = showLines(settings.prefix, report.note.bind(report));
   const view = await startCluster(settings, { report, confirm, output });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}`);
 }

@@ -26,7 +26,7 @@ import { restoreDatabase } from '../operations/backups/database/restore-database
 import { changeCluster } from '../operations/entry/change-cluster.js';
 import { recoverFromDisaster } from '../operations/deploy/disaster-recovery.js';
 import { startCluster } from '../operations/deploy/start.js';
-import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
+import { showLines } from '../operations/deploy/deploy-lines.js';
 import { restoredText } from '../operations/backups/restore-data.js';
 import { expectNoDrops } from '../operations/backups/restore-drops.js';
 import { expectRestorable, exportCommand, prepareRestore } from '../operations/backups/restore.js';
@@ -97,10 +97,7 @@ export async function run(): Promise<number> {
     withLive(settings, async (live) => prepareRestore(live, settings, { moment, as, from, allowPartial, report, end })),
   );
   report.note(restoredText(prepared.restored));
-  const output = (line: string) => {
-    const finished = finishedIn(line, as);
-    if (finished !== undefined) report.note(finished);
-  };
+  const output = showLines(as, report.note.bind(report));
   const view = await startCluster(prepared.settings, { report, output, isRestored: true });
   await withLive(prepared.settings, async (live) => {
     const source = { prefix: settings.prefix, server: prepared.server };
@@ -160,12 +157,7 @@ async function restoreInPlace(settings: ClusterSettings, moment: RecoveryTarget,
   const { to, from, allowPartial, restorePoint } = command.opts<Options>();
   const as = settings.prefix;
   const progress = openProgress(process.stdout, process.stderr);
-  const output = (line: string) => {
-    const finished = finishedIn(line, as);
-    if (finished !== undefined) progress.print(finished);
-    const detail = progressIn(line);
-    if (detail !== undefined) progress.detail(detail);
-  };
+  const output = showLines(as, progress.print, progress.detail);
   const request = restoreRequest.parse({ to, archive: from, allowPartial, restorePoint });
   const view = await recoverFromDisaster(settings, { ...request, moment }, { progress, output }).finally(progress.end);
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);

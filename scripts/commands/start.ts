@@ -17,7 +17,7 @@ import { paintFor } from '../status/format.js';
 import { statusPage } from '../status/status-page.js';
 import { startCluster } from '../operations/deploy/start.js';
 import { confirmChange } from '../operations/deploy/confirm-change.js';
-import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
+import { showLines } from '../operations/deploy/deploy-lines.js';
 import { repairOwnStack } from '../operations/deploy/repair-own-stack.js';
 import { isInOwnStack } from '../operations/checks/stack-kind.js';
 
@@ -67,12 +67,7 @@ async function deploy(settings: ClusterSettings, progress: Progress, asks: boole
   progress.print(
     `Bringing up cluster ${prefix}: ${servers} of PostgreSQL ${postgresVersion} that agree through Raft on one primary.`,
   );
-  const output = (line: string) => {
-    const finished = finishedIn(line, prefix);
-    if (finished !== undefined) progress.print(finished);
-    const detail = progressIn(line);
-    if (detail !== undefined) progress.detail(detail);
-  };
+  const output = showLines(prefix, progress.print, progress.detail);
   const confirm = async (current: ClusterSettings, isNewHere: boolean) => {
     if (asks) await confirmChange(current, progress, isNewHere);
     progress.working('Terraform creates what is missing, and the servers become one cluster');

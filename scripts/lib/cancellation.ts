@@ -93,3 +93,16 @@ export async function orInterrupted<T>(signal: AbortSignal, work: Promise<T>): P
     throw error;
   }
 }
+
+/** As orInterrupted(). The message of an interruption is `describe()`: the state in which it leaves the cluster. */
+export async function orInterruptedAt<T>(
+  signal: AbortSignal,
+  work: Promise<T>,
+  describe: () => Promise<string> | string,
+): Promise<T> {
+  return orInterrupted(signal, work).catch(async (error: unknown) => {
+    throw error instanceof InterruptedError
+      ? new InterruptedError(error.signal, `interrupted: ${await describe()}`)
+      : error;
+  });
+}

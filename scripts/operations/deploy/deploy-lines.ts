@@ -44,3 +44,12 @@ export function progressIn(printed: string): string | undefined {
     ? undefined
     : `${resource.replace(/^docker_(\w+)\.([\w-]+)$/, '$1 $2')}: ${elapsed ?? ''}`;
 }
+
+/** Shows what a line of Terraform's output has finished, and what it waits for. */
+export function showLines(prefix: string, print: (line: string) => void, detail?: (text: string) => void) {
+  return (printed: string) => {
+    const [finished, waiting] = [finishedIn(printed, prefix), progressIn(printed)];
+    if (finished !== undefined) print(finished);
+    if (waiting !== undefined) detail?.(waiting);
+  };
+}

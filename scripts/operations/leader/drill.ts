@@ -1,7 +1,7 @@
 /** The documented failover drill: a leadership transfer, then checks that the cluster is healthy again. */
 import { commandName } from '../../../base/commands.mjs';
-import { noCancellation, orInterrupted, stoppableClock } from '../../lib/cancellation.js';
-import { InterruptedError, UserError } from '../../lib/errors.js';
+import { noCancellation, orInterruptedAt, stoppableClock } from '../../lib/cancellation.js';
+import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { creatingCommand } from '../../lib/own-stack.js';
@@ -25,13 +25,8 @@ const fix = `see ${commandName('status')} and ${commandName('logs')}`;
  * @throws UserError when the cluster is unhealthy, there is no candidate, or a step fails
  */
 export async function drill(live: Live, report: Report, end = noCancellation.end): Promise<ClusterView> {
-  try {
-    return await orInterrupted(end, runSteps({ ...live, clock: stoppableClock(live.clock, end) }, report));
-  } catch (error) {
-    if (!(error instanceof InterruptedError)) throw error;
-    const sentence = `interrupted: leadership may have moved; what was begun goes on by itself, ${commandName('status')} shows how`;
-    throw new InterruptedError(error.signal, sentence);
-  }
+  const left = `leadership may have moved; what was begun goes on by itself, ${commandName('status')} shows how`;
+  return orInterruptedAt(end, runSteps({ ...live, clock: stoppableClock(live.clock, end) }, report), () => left);
 }
 
 async function runSteps(live: Live, report: Report): Promise<ClusterView> {

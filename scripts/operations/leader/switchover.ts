@@ -3,7 +3,7 @@ import prettyMs from 'pretty-ms';
 import { commandName } from '../../../base/commands.mjs';
 import { codeOf, InterruptedError, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { isAborted, noCancellation, orInterrupted, stoppableClock, unlessAborted } from '../../lib/cancellation.js';
+import { isAborted, noCancellation, orInterruptedAt, stoppableClock, unlessAborted } from '../../lib/cancellation.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { answeringObjects, type ClusterObjects } from '../../access/docker.js';
 import { problemOf } from '../../status/health.js';
@@ -69,12 +69,7 @@ export async function switchover(
   const plan = await report
     .step(title, async (progress) => run.plan(to, { withBareMajority }, progress))
     .catch(notBegun);
-  try {
-    return await orInterrupted(end, run.perform(plan, forcing));
-  } catch (error) {
-    if (!(error instanceof InterruptedError)) throw error;
-    throw new InterruptedError(error.signal, `interrupted: ${await describeState(live, plan)}`);
-  }
+  return orInterruptedAt(end, run.perform(plan, forcing), async () => describeState(live, plan));
 
   async function notBegun(error: unknown): Promise<never> {
     if (await isAborted(end))

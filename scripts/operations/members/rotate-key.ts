@@ -9,8 +9,8 @@
  */
 import { createHmac } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
-import { noCancellation, orInterrupted, stoppableClock } from '../../lib/cancellation.js';
-import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
+import { noCancellation, orInterruptedAt, stoppableClock } from '../../lib/cancellation.js';
+import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { generateRaftKey, raftKeys, type Secrets } from '../../state/secrets.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
@@ -50,12 +50,7 @@ export function fingerprintOf(key: string): string {
 export async function rotateKey(live: Live, options: RotateOptions): Promise<{ fingerprint: string }> {
   const { end = noCancellation.end } = options;
   const run = new Rotation({ ...live, clock: stoppableClock(live.clock, end) }, options, end);
-  try {
-    return await orInterrupted(end, run.perform());
-  } catch (error) {
-    if (!(error instanceof InterruptedError)) throw error;
-    throw new InterruptedError(error.signal, `interrupted: ${run.describeKeys()}`);
-  }
+  return orInterruptedAt(end, run.perform(), () => run.describeKeys());
 }
 
 class Rotation {
