@@ -3,24 +3,18 @@ import { commandName, projectNoun } from '../../../base/commands.mjs';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { UnreachableError } from '../../access/docker-errors.js';
-import type { Docker } from '../../access/docker.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import { systemClock } from '../../lib/clock.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
 import { findUnmanaged } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
-import type { Report } from '../../lib/report.js';
 import { expectOwnStates } from '../../state/terraform-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { withLocks } from '../entry/enter.js';
 import { takeRemembered } from './remembered-settings.js';
 import { isNewToFolder, readStanding, type Standing } from './standing.js';
-
-interface Tools {
-  readonly docker: Docker;
-  readonly report: Report;
-}
+import type { Tools } from '../shared/tools.js';
 
 /** Milliseconds for servers that were started to report their members. */
 const startDeadline = 60_000;

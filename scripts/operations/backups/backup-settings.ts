@@ -25,11 +25,7 @@ import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { changeArchives, pullArchives } from './archive-record.js';
 import { sealArchives } from './seal-archives.js';
-
-export interface BackupSettingsTools {
-  readonly docker: Docker;
-  readonly report: Report;
-}
+import type { Tools } from '../shared/tools.js';
 
 /** What backups need of a recovery's plan. With `add`, an earlier run has begun the new archive. */
 interface Recovery {
@@ -49,7 +45,7 @@ const deadline = 60_000;
  */
 export async function sendBackupSettings(
   cluster: BackedUpCluster & Pick<HookCluster, 'server'>,
-  { docker, report }: BackupSettingsTools,
+  { docker, report }: Tools,
 ): Promise<void> {
   const { prefix, nodes, backup } = cluster;
   const containers = nodes.map(({ container }) => container);
@@ -90,7 +86,7 @@ export async function sendBackupSettings(
 export async function prepareBackupsForRecovery(
   { kind, chosen, others }: Recovery,
   cluster: BackedUpCluster,
-  { docker, report }: BackupSettingsTools,
+  { docker, report }: Tools,
 ): Promise<void> {
   const { prefix } = cluster;
   const inUse = await archiveInUse(cluster, docker);

@@ -28,13 +28,14 @@ import { openPendingDeploy, type PendingDeploy } from './pending-deploy.js';
 import { holdUnprotected } from '../protection/protect.js';
 import { closeArchivesToRestore, forgetLostCluster } from '../backups/pending-restore.js';
 import { rules, type RuleName } from './rules.js';
-import { repairLogins, tryStore, type TrialTools } from './trial.js';
+import { repairLogins, tryStore } from './trial.js';
 import { settleUpgrade } from '../upgrade/settle.js';
 import { recordGivenUp } from '../machines/leftovers.js';
 import { holdMachinesForRun } from '../machines/lock.js';
 import { tryPorts } from '../machines/try-ports.js';
 import { recordVersion, refuseNewerCluster } from '../shared/version.js';
 import { allOf, walkRules, type Rule, type RuleFindings } from './walk-rules.js';
+import type { Tools } from '../shared/tools.js';
 
 /** Seconds to wait for the first caller to build and try the image. */
 const patience = 3_600;
@@ -46,7 +47,7 @@ const patience = 3_600;
  */
 export async function checkAndPrepareDeploy(
   cluster: HookCluster,
-  tools: TrialTools = { docker: openDocker(), report: openReport() },
+  tools: Tools = { docker: openDocker(), report: openReport() },
 ): Promise<void> {
   const { prefix } = cluster;
   const settings = trialHash(cluster);
@@ -76,7 +77,7 @@ export async function checkAndPrepareDeploy(
   );
 }
 
-async function actBetweenRules(cluster: HookCluster, tools: TrialTools): Promise<void> {
+async function actBetweenRules(cluster: HookCluster, tools: Tools): Promise<void> {
   const { docker, report } = tools;
   const { prefix } = cluster;
   let deploy = openPendingDeploy({ cluster, ...tools, deleted: [], marker: async () => pullMarker(cluster) });

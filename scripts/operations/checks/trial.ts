@@ -5,7 +5,6 @@
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
 import { archiveFor, keepsItsBucket } from '../../state/archives.js';
-import type { Report } from '../../lib/report.js';
 import { onlyReading } from '../../lib/one-reading.js';
 import type { Docker } from '../../access/docker.js';
 import { asSuperuser } from '../../access/sql.js';
@@ -16,16 +15,12 @@ import { offerSettings } from '../shared/node-commands.js';
 import { activeEngines } from '../../access/engines.js';
 import { volumeDirectory } from '../../access/image/paths.js';
 import { tryOnce } from '../shared/try-once.js';
-
-export interface TrialTools {
-  readonly docker: Docker;
-  readonly report: Report;
-}
+import type { Tools } from '../shared/tools.js';
 
 const loginDeadline = 10_000;
 
 /** Starts PostgreSQL in a container of its own, and changes nothing. @throws UserError when Docker does not answer */
-export async function trySettings(cluster: HookCluster, { docker }: Omit<TrialTools, 'report'>): Promise<Findings> {
+export async function trySettings(cluster: HookCluster, { docker }: Omit<Tools, 'report'>): Promise<Findings> {
   const { image, memory, environment } = cluster.server;
   const { containers, volumes } = await docker.objects(cluster.prefix);
   const input = cluster.reloadable === '' ? '' : `${cluster.reloadable}\n`;
@@ -43,7 +38,7 @@ export async function trySettings(cluster: HookCluster, { docker }: Omit<TrialTo
 }
 
 /** Writes a file to the backup repository and reads it back. @throws UserError when Docker does not answer */
-export async function tryStore(cluster: HookCluster, { docker }: TrialTools): Promise<Findings> {
+export async function tryStore(cluster: HookCluster, { docker }: Tools): Promise<Findings> {
   const { prefix, nodes, backup, server } = cluster;
   if (backup === undefined) return merged();
   const volume = backupsVolume(prefix);
@@ -84,7 +79,7 @@ export async function hasNewBucket({ prefix, nodes, machines, backup }: HookClus
  */
 export async function repairLogins(
   { prefix, reloadable }: HookCluster,
-  { docker, report }: Pick<TrialTools, 'docker' | 'report'>,
+  { docker, report }: Pick<Tools, 'docker' | 'report'>,
 ): Promise<void> {
   const { containers } = await docker.objects(prefix);
   const running = containers.filter(({ status }) => status === 'running');

@@ -5,16 +5,11 @@ import { backupsVolume, hostPorts, volumeName } from '../../../cluster/topology.
 import { protectionMarker } from '../../access/image/paths.js';
 import { readPart } from '../../access/image/volume-reading.js';
 import { holderLabels, readProtection, type Holder } from '../../access/protection.js';
-import type { Report } from '../../lib/report.js';
 import { required } from '../../lib/shell.js';
 import type { Docker } from '../../access/docker.js';
 import type { Engine } from '../../access/engine.js';
 import { onTheirEngines, type Engines } from '../../access/engines.js';
-
-export interface ProtectTools {
-  readonly docker: Docker;
-  readonly report: Report;
-}
+import type { Tools } from '../shared/tools.js';
 
 const deadline = 60_000;
 const fix = 'fix that, then deploy again';
@@ -25,7 +20,7 @@ const fix = 'fix that, then deploy again';
  *
  * @throws UserError when Docker or a server fails
  */
-export async function applyProtection(cluster: HookCluster, tools: ProtectTools): Promise<void> {
+export async function applyProtection(cluster: HookCluster, tools: Tools): Promise<void> {
   const { docker, report } = tools;
   const reading = readProtection(cluster.prefix, docker);
   if (cluster.protectData) {
@@ -41,7 +36,7 @@ export async function applyProtection(cluster: HookCluster, tools: ProtectTools)
  * Holds the volumes of a deployed cluster that has `protectData` and no holder, as after version 0.1.0. Protect comes
  * last, and a deploy that fails before it has already given the resources names that synthesis no longer guards.
  */
-export async function holdUnprotected(cluster: HookCluster, tools: ProtectTools): Promise<void> {
+export async function holdUnprotected(cluster: HookCluster, tools: Tools): Promise<void> {
   if (!cluster.protectData) return;
   const [{ containers, volumes }, { holders }] = await Promise.all([
     tools.docker.objects(cluster.prefix),
@@ -66,7 +61,7 @@ export async function releaseVolume(
   await remove(own, docker);
 }
 
-async function hold(cluster: HookCluster, holders: readonly Holder[], { docker, report }: ProtectTools): Promise<void> {
+async function hold(cluster: HookCluster, holders: readonly Holder[], { docker, report }: Tools): Promise<void> {
   const ofBackups = cluster.machines === undefined ? [backupsVolume(cluster.prefix)] : [];
   const volumes = [...cluster.nodes.map(({ volume }) => volume), ...ofBackups];
   const wanted = volumes.map((volume) => ({ volume, ...holderOf(volume, cluster) }));

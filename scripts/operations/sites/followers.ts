@@ -9,7 +9,6 @@ import { refreshSecrets } from '../../access/recover-secrets.js';
 import type { Following } from '../../access/site.js';
 import { systemClock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
-import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { finishFirstDeploy } from '../../state/deploy-record.js';
 import { generateSecrets, placeholder, secretsPath, writeSecrets, type Secrets } from '../../state/secrets.js';
@@ -22,11 +21,7 @@ import { sendTlsAtOnce } from '../tls/apply.js';
 import { inheritAuthority, inheritPasswords, readStoredSecrets } from './inherit-secrets.js';
 import type { Standby } from './source-archive.js';
 import { runStep } from './node-steps.js';
-
-export interface FollowTools {
-  readonly docker: Docker;
-  readonly report: Report;
-}
+import type { Tools } from '../shared/tools.js';
 
 interface FollowOptions {
   readonly catalog: Catalog | undefined;
@@ -42,7 +37,7 @@ export async function followSource(
   cluster: Standby,
   following: Following,
   { catalog, replaces = false }: FollowOptions,
-  tools: FollowTools,
+  tools: Tools,
 ): Promise<void> {
   const { prefix, nodes, reloadable } = cluster;
   const { docker, report } = tools;
@@ -114,7 +109,7 @@ export async function sendSource(container: string, order: Order, docker: Docker
 /** A server that must be restored again is a warning, because the deploy may be what that needs. */
 export async function awaitFollower(
   container: string,
-  { docker, report, progress }: FollowTools & { readonly progress: (line: string) => void },
+  { docker, report, progress }: Tools & { readonly progress: (line: string) => void },
 ): Promise<void> {
   const probe = async (): Promise<ProbeResult<string | undefined>> => {
     const answer = await askState(docker, container, deadlines.answer);

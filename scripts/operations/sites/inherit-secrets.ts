@@ -16,11 +16,7 @@ import { recordPasswords, spreadPasswords } from '../shared/spread-passwords.js'
 import { updateCredentials } from '../recovery/settle-passwords.js';
 import { sendTlsAtOnce } from '../tls/apply.js';
 import { authoritiesIn } from '../backups/stored-authority.js';
-
-interface Tools {
-  readonly docker: Docker;
-  readonly report: Report;
-}
+import type { Tools } from '../shared/tools.js';
 
 export async function readStoredSecrets(cluster: HookCluster, archive: Archive, docker: Docker): Promise<string[]> {
   return askStore('list-passwords', archive, cluster, docker);

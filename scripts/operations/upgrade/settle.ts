@@ -4,14 +4,9 @@ import { mayBeUpgraded, readDataVersions, type DataVersion } from '../../access/
 import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { changeVolume, noImage, serverVolumes, type ServerVolume } from '../../access/server-volumes.js';
 import { UserError } from '../../lib/errors.js';
-import type { Report } from '../../lib/report.js';
 import { afresh } from '../../lib/one-reading.js';
 import { decide } from './decide.js';
-
-interface Tools {
-  readonly docker: Docker;
-  readonly report: Report;
-}
+import type { Tools } from '../shared/tools.js';
 
 /** After `wait`, a server is undone or ready, so the second decision is another. */
 const rounds = 3;
