@@ -23,7 +23,10 @@ const command = new Command('bench')
     minutes,
   )
   .option('--svg <file>', 'of timeline: where to write the picture')
-  .option('--beside <revision>', 'of everyday, requests, revisions and throughput: the revision to compare this checkout with')
+  .option(
+    '--beside <revision>',
+    'of everyday, requests, revisions and throughput: the revision to compare this checkout with',
+  )
   .option(
     '--size <factor>',
     'of loads: how much data and work, where 1 is 2.5 million rows; of disaster: gigabytes',

@@ -2,6 +2,7 @@
  * Preloaded into every Node process of a command: appends a line for each request to the file BENCH_REQUESTS, at once,
  * since a process may be killed. It watches Node's own interfaces, and so counts alike in every version of the product.
  */
+const { Buffer } = require('node:buffer');
 const { ChildProcess } = require('node:child_process');
 const { subscribe } = require('node:diagnostics_channel');
 const { appendFileSync } = require('node:fs');
