@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { withLock } from '../../base/lock.mjs';
+import { endReading } from './one-reading.js';
 import { clusterDirectory } from './paths.js';
 
 /**
@@ -14,5 +15,10 @@ export async function withStepLock<Result>(
   work: () => Promise<Result>,
   seconds?: number,
 ): Promise<Result> {
-  return withLock(join(clusterDirectory(prefix), `${step}.lock`), work, () => undefined, seconds);
+  const locked = async () => {
+    // the former holder may have changed what was read before
+    endReading();
+    return work();
+  };
+  return withLock(join(clusterDirectory(prefix), `${step}.lock`), locked, () => undefined, seconds);
 }

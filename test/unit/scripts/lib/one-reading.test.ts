@@ -1,6 +1,12 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../../scripts/lib/clock.js';
 import { afresh, mayChange, onlyReading, shared, withOneReading } from '../../../../scripts/lib/one-reading.js';
+import { withStepLock } from '../../../../scripts/lib/step-lock.js';
+
+vi.mock('../../../../base/lock.mjs', async (original) => ({
+  ...(await original<object>()),
+  withLock: async (_path: string, work: () => Promise<unknown>) => work(),
+}));
 
 /** Each answer is the number of times that its subject was asked. */
 function counting() {
@@ -58,6 +64,14 @@ describe('a reading', () => {
       await read();
       expect(await afresh(read)).toEqual([2, 2]);
       expect(await afresh(read)).toEqual([3, 3]);
+    });
+  });
+
+  it('is made again under the lock of a step, which another hook may just have had', async () => {
+    const read = counting();
+    await withOneReading(async () => {
+      await read();
+      expect(await withStepLock('it', 'access', read)).toEqual([2, 2]);
     });
   });
 
