@@ -62,7 +62,7 @@ for file in pgraft/members ${read.map((name) => `cluster/${name}`).join(' ')}; d
   ! test -f "$file" || echo "\${file#*/} $(base64 -w 0 <"$file") $(cksum <"$file")"
 done
 test -z "$3" ||
-  echo "roles $(PGOPTIONS="$2" timeout 5 ${asSuperuser.join(' ')} --no-align --tuples-only --command "$3" | base64 -w 0)"`;
+  echo "roles $(PGOPTIONS="$2" timeout "\${VERIFIERS_WAIT:-5}" ${asSuperuser.join(' ')} --no-align --tuples-only --command "$3" | base64 -w 0)"`;
 
 const rolesQuery = `select pg_catalog.json_build_object('isStandby', pg_catalog.pg_is_in_recovery(),
     'verifiers', pg_catalog.json_object_agg(rolname, coalesce(rolpassword, '')))

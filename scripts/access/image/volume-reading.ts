@@ -3,6 +3,7 @@
  * the images of all releases, because an upgrade reads the servers before it replaces them.
  */
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
 import { isShared, onlyReading, shared } from '../../lib/one-reading.js';
 import { outcomeOf } from '../../lib/shell.js';
@@ -65,11 +66,21 @@ export async function readPart(
   part: Part,
   options: Pick<RunOptions, 'deadline' | 'end'>,
 ): Promise<DockerOutcome> {
-  if (!isShared()) return onlyReading(async () => docker.exec(container, partCommands[part], options));
-  const ask = async () => docker.exec(container, ['bash'], { ...options, input: wholeScript });
-  const whole = await shared('servers', container, ask, ({ ok }) => ok);
-  return whole.ok ? partOf(whole.stdout, part === 'secrets' ? 'secretsAndVerifiers' : part) : { ...whole, stdout: '' };
+  const alone = async () => onlyReading(async () => docker.exec(container, partCommands[part], options));
+  if (!isShared()) return alone();
+  // a signal of its own, because Node warns of many listeners on one
+  const end = AbortSignal.any(options.end === undefined ? [] : [options.end]);
+  const ask = async () =>
+    end.aborted ? givenUp : docker.exec(container, ['bash'], { ...options, input: wholeScript });
+  // `end` does not stop the command of another caller
+  const ended = once(end, 'abort').then(() => givenUp);
+  const whole = await Promise.race([shared('servers', container, ask, ({ ok }) => ok), ended]);
+  if (!whole.ok) return { ...whole, stdout: '' };
+  const own = partOf(whole.stdout, part === 'secrets' ? 'secretsAndVerifiers' : part);
+  return part === 'secretsAndVerifiers' && /^roles $/m.test(own.stdout) ? alone() : own;
 }
+
+const givenUp: DockerOutcome = { ok: false, stdout: '', problem: 'it was not waited for', failure: 'unanswered' };
 
 /** No file has it, however damaged. */
 const separator = randomUUID();
@@ -80,6 +91,8 @@ const loading = 'source "$(command -v pgraft-node)"; set +e; pgraft-node() (set 
 /** Prints the output, the status and the errors of each part. It needs no room on a disk. */
 const wholeScript = [
   loading,
+  // a PostgreSQL that hangs must not make the files miss their callers' deadlines
+  'export VERIFIERS_WAIT=0.5',
   ...together.map((part) => {
     const command = partCommands[part].map((word) => `'${word.replaceAll("'", String.raw`'\''`)}'`).join(' ');
     const ending = `printf '${separator}%s${separator}%s${separator}' $? "$part_errors"`;
