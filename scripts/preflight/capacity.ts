@@ -11,7 +11,7 @@ import * as z from 'zod';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import type { ClusterTopology } from '../../cluster/topology.js';
 import { onEachMachine } from './each-machine.js';
-import { listObjects, shareOf, type NamedObject } from './guards.js';
+import { listObjects, type NamedObject } from './guards.js';
 import type { Engine } from '../access/engine.js';
 import type { Engines } from '../access/engines.js';
 import { roomOn } from '../access/machine-facts.js';
@@ -73,15 +73,14 @@ export async function findShortages(
   topology: ClusterTopology,
   { image, memory, attributes }: Pick<HookCluster['server'], 'image' | 'memory' | 'attributes'>,
   docker: Engines,
-  listing?: Promise<NamedObject[]>,
 ): Promise<string[]> {
   if (docker.machines !== undefined)
     return onEachMachine(topology, docker, async (part, one) =>
-      findShortages(part, { image, memory, attributes }, one, shareOf(listing, one)),
+      findShortages(part, { image, memory, attributes }, one),
     );
   const [engine] = docker.engines;
   const [objects, isBuilt, capacity] = await Promise.all([
-    listing ?? listObjects(docker),
+    listObjects(docker),
     engine.hasImage(image),
     readCapacity(engine),
   ]);

@@ -54,8 +54,6 @@ export interface ObstacleOptions {
   readonly sweepComes?: boolean;
   /** The prefixes of the clusters that the same deploy deletes. Their ports count as free, unless they are protected. */
   readonly deleted?: readonly string[];
-  /** A call of listObjects() that is shared with another check. @default - its own */
-  readonly listing?: Promise<NamedObject[]> | undefined;
 }
 
 /**
@@ -67,16 +65,14 @@ export interface ObstacleOptions {
 export async function findObstacles(
   topology: Declared,
   docker: Engines,
-  { sweepComes = false, deleted = [], listing }: ObstacleOptions = {},
+  { sweepComes = false, deleted = [] }: ObstacleOptions = {},
 ): Promise<string[]> {
   if (docker.machines !== undefined)
-    return onEachMachine(topology, docker, async (part, one) =>
-      findObstacles(part, one, { sweepComes, deleted, listing: shareOf(listing, one) }),
-    );
+    return onEachMachine(topology, docker, async (part, one) => findObstacles(part, one, { sweepComes, deleted }));
   const { prefix } = topology;
   const [busy, objects, reserved] = await Promise.all([
     findPortObstacles(topology, docker, deleted),
-    listing ?? listObjects(docker),
+    listObjects(docker),
     protectedPorts(docker),
   ]);
   // Terraform silently adopts an existing volume, which is safe only if our own unfinished deploy created it
@@ -272,11 +268,6 @@ async function publishersOn(engine: Engine): Promise<Publisher[]> {
 /** Every container, network and volume of the Docker engines. */
 export async function listObjects({ engines }: Engines): Promise<NamedObject[]> {
   return (await Promise.all(engines.map(objectsOn))).flat();
-}
-
-/** The part of a listing of all machines that is on the only engine of `one`. */
-export function shareOf(listing: Promise<NamedObject[]> | undefined, { engines: [engine] }: Engines) {
-  return listing?.then((objects) => objects.filter(({ machine }) => machine?.id === engine.machine?.id));
 }
 
 async function objectsOn(engine: Engine): Promise<NamedObject[]> {

@@ -15,7 +15,7 @@ import {
   openDeployRecord,
 } from '../../state/deploy-record.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
-import { findObstacles, findUnmanaged, listObjects } from '../../preflight/guards.js';
+import { findObstacles, findUnmanaged } from '../../preflight/guards.js';
 import { withOneReading } from '../../lib/one-reading.js';
 import { programDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
@@ -110,11 +110,10 @@ async function preflight(settings: ClusterSettings, { server }: HookCluster, rep
     if (isDeployUnfinished(prefix) && !sweepComes) {
       await removeLeftovers(await findUnmanaged(prefix, docker), ['container', 'network'], docker);
     }
-    const listing = listObjects(docker);
     const [program, ...found] = await Promise.all([
       findTerraform($),
-      findObstacles(topology, docker, { sweepComes, listing }),
-      findShortages(topology, server, docker, listing),
+      findObstacles(topology, docker, { sweepComes }),
+      findShortages(topology, server, docker),
     ]);
     const obstacles = found.flat();
     if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
@@ -131,12 +130,10 @@ async function startClusterLocked(
   const { prefix } = settings;
   const docker = openDocker();
   beforeDeploy?.();
-  const objects = await docker.objects(prefix);
-  await startStopped(objects, docker, report);
+  await startStopped(await docker.objects(prefix), docker, report);
   await rebuildDeployedImage(cluster, { docker, report });
-  const reading = containersOf(objects).every(({ status }) => status === 'running') ? { objects } : {};
   // a replaced server may need the replication role to rejoin
-  await withDeployedLive(settings, async (live) => repairRole(await readCluster(live, reading), live, report));
+  await withDeployedLive(settings, async (live) => repairRole(await readCluster(live), live, report));
   await expectMarkedMayGo(settings, docker);
   await confirm?.(settings, isNewHere);
   await markDeploy(prefix, docker);
