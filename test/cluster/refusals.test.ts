@@ -80,7 +80,9 @@ describe('a server whose data uses its packages, libraries and limits', () => {
   it('is replaced from a checkout without secrets, although Docker is slow to give them', async () => {
     const [directory, asked] = [join(app.directory, 'slow'), join(app.directory, 'asked')];
     const real = (await mustRun('sh', ['-c', 'command -v docker'])).stdout.trim();
-    const slow = `case "$*" in *superuser.password*) test -e '${asked}' || { echo asked >'${asked}'; sleep 11; } ;; esac`;
+    const secrets = join(app.directory, '.pgraft', app.prefix, 'secrets.json');
+    // a pass gets them with every reading of a volume, whose script is the input of bash
+    const slow = `case "$*" in *superuser.password* | exec*' bash') test -e '${secrets}' || { echo asked >'${asked}'; sleep 11; } ;; esac`;
     mkdirSync(directory);
     writeFileSync(join(directory, 'docker'), `#!/bin/sh\n${slow}\nexec '${real}' "$@"\n`, { mode: 0o755 });
     rmSync(join(app.directory, '.pgraft'), { recursive: true });
@@ -90,8 +92,8 @@ describe('a server whose data uses its packages, libraries and limits', () => {
     expect(deployed.status, deployed.output).toBe(0);
     expect(await app.servers()).not.toEqual(before);
     expect(readFileSync(asked, 'utf8')).toBe('asked\n');
-    expect(existsSync(join(app.directory, '.pgraft', app.prefix, 'secrets.json'))).toBe(true);
-  }, 300_000);
+    expect(existsSync(secrets)).toBe(true);
+  }, 600_000);
 
   it('is checked again by a deploy whose settings have passed a trial before', async () => {
     await app.sql("alter system set work_mem = '16MB'");
