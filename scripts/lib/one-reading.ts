@@ -18,7 +18,7 @@ interface Pass {
   readonly isShared: boolean;
 }
 
-/** Milliseconds. A slow request is a wait too, and so is a question to the user. */
+/** Milliseconds. A slow request is a wait too. */
 const longestUse = 10_000;
 
 const passes = new AsyncLocalStorage<Pass>();

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { withLock } from '../../base/lock.mjs';
-import { endReading } from './one-reading.js';
+import { endReading, isShared } from './one-reading.js';
 import { clusterDirectory } from './paths.js';
 
 /**
@@ -17,7 +17,7 @@ export async function withStepLock<Result>(
 ): Promise<Result> {
   const locked = async () => {
     // the former holder may have changed what was read before
-    endReading();
+    if (isShared()) endReading();
     return work();
   };
   return withLock(join(clusterDirectory(prefix), `${step}.lock`), locked, () => undefined, seconds);
