@@ -2,6 +2,7 @@
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { nodeName } from '../../cluster/topology.js';
 import { codeOf, messageOf } from '../lib/errors.js';
+import { isStatementError, queryJointly } from './joint-query.js';
 import { overflowedJson, overflowedSchema } from './overflowed.js';
 import { isBusy, tooManyConnections } from './patience.js';
 import { readPreference } from './preference.js';
@@ -43,8 +44,9 @@ const streamFacts = `
   select application_name, state, sync_state,
          pg_wal_lsn_diff(pg_current_wal_flush_lsn(), flush_lsn)::bigint as flush_lag,
          pg_wal_lsn_diff(pg_current_wal_flush_lsn(), replay_lsn)::bigint as replay_lag,
-         backup_streamed as copied
+         backup_streamed::text as copied
     from pg_stat_replication left join pg_stat_progress_basebackup using (pid)
+   where not pg_is_in_recovery()
    order by application_name`;
 
 const raftFacts = `
@@ -59,33 +61,29 @@ const memberFacts = `
     from pgraft_get_nodes()
    order by node_id`;
 
-/**
- * Reads a server's state; never throws.
- *
- * @param deadline milliseconds for each query; after one fails, the rest are skipped
- */
+/** Reads a server's state in one statement, and in a second without pgraft if that fails. It never throws. */
 export async function readNode(sql: Sql, endpoint: Endpoint, deadline: number): Promise<SqlAnswer> {
-  let postgres: PostgresView;
-  try {
-    const [facts] = await sql.query(endpoint, postgresFacts, { deadline });
-    const primary = facts?.['in_recovery'] === false;
-    const streams = primary ? await sql.query(endpoint, streamFacts, { deadline }) : [];
-    postgres = {
-      ...readPostgres(facts ?? {}, streams),
+  const ask = async (...texts: string[]): Promise<SqlAnswer> => {
+    const parts = [postgresFacts, streamFacts, ...texts].map((text) => ({ text }));
+    const [[facts = {}] = [], streams = [], [raft] = [], members = []] = await queryJointly(
+      sql,
+      endpoint,
+      parts,
+      deadline,
+    );
+    const postgres = {
+      ...readPostgres(facts, facts['in_recovery'] === false ? streams : []),
       ...(sql.refusesPassword?.(endpoint) === true && { refusesPassword: true }),
+      ...(sql.wasSlow?.(endpoint) === true && { slow: true as const }),
     };
-  } catch (error) {
-    return isBusy(error) ? busyAnswer(error) : noAnswer(messageOf(error));
-  }
-  try {
-    const [facts] = await sql.query(endpoint, raftFacts, { deadline });
-    const members = await sql.query(endpoint, memberFacts, { deadline });
-    const slow = sql.wasSlow?.(endpoint) === true && { slow: true as const };
-    return { postgres: { ...postgres, ...slow }, raft: readRaft(facts), members: members.map(readMember) };
-  } catch (error) {
-    if (isBusy(error)) return busyAnswer(error);
-    return { postgres, raft: { available: false, problem: messageOf(error) }, members: [] };
-  }
+    return { postgres, raft: readRaft(raft), members: members.map(readMember) };
+  };
+  return ask(raftFacts, memberFacts)
+    .catch(async (error: unknown): Promise<SqlAnswer> => {
+      if (!isStatementError(error)) throw error;
+      return { ...(await ask()), raft: { available: false, problem: messageOf(error) } };
+    })
+    .catch((error: unknown) => (isBusy(error) ? busyAnswer(error) : noAnswer(messageOf(error))));
 }
 
 /** The result for a server that could not be queried. */

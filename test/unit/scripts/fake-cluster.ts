@@ -6,6 +6,7 @@ import type { NodeState } from '../../../scripts/access/node-state.js';
 import type { Live } from '../../../scripts/access/open.js';
 import type { Sql, SqlRow } from '../../../scripts/access/sql.js';
 import { container, failed, fakeClock, fakeDocker, ok, state, stateLines } from './fakes.js';
+import { byParts } from './fake-joint-query.js';
 
 export interface FakeNode {
   state: NodeState;
@@ -47,7 +48,7 @@ export function fakeCluster(states: Partial<NodeState>[]): FakeCluster {
     query: (endpoint, text) => Promise.resolve(answer(nodes, endpoint, text)),
     close: () => undefined,
   };
-  return { docker, sql, nodes, orders, inputs, passwords: [] };
+  return { docker, sql: byParts(sql), nodes, orders, inputs, passwords: [] };
 }
 
 /**
@@ -63,13 +64,13 @@ export function fakeLive(count: number, answer: (text: string, endpoint: Endpoin
     prefix: 'pgraft',
     provider: 'registry',
     docker,
-    sql: {
+    sql: byParts({
       query: async (endpoint, text, options) => {
         asked.push(text);
         return (await answer(text, endpoint)) ?? sql.query(endpoint, text, options);
       },
       close: () => undefined,
-    },
+    }),
     secrets: undefined,
     clock: fakeClock(),
     close: () => undefined,

@@ -7,6 +7,7 @@ import type { Container } from '../../../scripts/access/docker.js';
 import type { Live } from '../../../scripts/access/open.js';
 import type { SqlRow } from '../../../scripts/access/sql.js';
 import { container, failed, fakeClock, idleEngines, ok, state, stateLines } from './fakes.js';
+import { byParts } from './fake-joint-query.js';
 
 export interface FakeServer {
   readonly id: number;
@@ -75,11 +76,11 @@ export class FakeGroup {
         start: () => Promise.resolve(),
         stop: () => Promise.resolve(),
       },
-      sql: {
+      sql: byParts({
         query: ({ port }, text, { values = [] }) =>
           Promise.resolve().then(() => this.#answer(port - 5431, text, values)),
         close: () => undefined,
-      },
+      }),
       secrets: undefined,
       clock: this.clock,
       close: () => undefined,

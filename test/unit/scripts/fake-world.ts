@@ -32,6 +32,7 @@ import { transportOf } from './fake-engine.js';
 import { Failure, FakeSite, type Context, type FakeArchive, type FakeServer } from './fake-site.js';
 import { answerSql } from './fake-site-sql.js';
 import { silentReport } from './fakes.js';
+import { answerParts } from './fake-joint-query.js';
 
 export const backup = { s3: { bucket: 'backups', endpoint: 's3.example.com' } };
 
@@ -282,7 +283,9 @@ export class FakeWorld {
       await this.arrive();
       const server = this.server(port);
       if (!server.serves) throw new Error('connect ECONNREFUSED');
-      return { rows: text === undefined ? [] : answerSql(this, server, text, values) };
+      return {
+        rows: text === undefined ? [] : await answerParts(text, values, (...part) => answerSql(this, server, ...part)),
+      };
     };
     replace(pg.Client.prototype, 'end', async () => Promise.resolve());
     for (const method of ['connect', 'query'])

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { readContainers } from '../../../../scripts/access/docker.js';
 import { mergeLines, readLogLine } from '../../../../scripts/access/follow-logs.js';
 import { readState } from '../../../../scripts/access/node-state.js';
@@ -12,6 +12,7 @@ import { readCluster } from '../../../../scripts/access/read.js';
 import { ownOutputDirectory, stacksDirectory, terraformEnvironment } from '../../../../scripts/lib/terraform.js';
 import { fakeCluster } from '../fake-cluster.js';
 import { container, failed, fakeDocker, healthyView, state, stateLines, withNode } from '../fakes.js';
+import { byParts } from '../fake-joint-query.js';
 
 describe('readContainers', () => {
   const networks = new Map([['pgraft-network', 'new']]);
@@ -201,7 +202,7 @@ describe('readNode', () => {
       query: (_, text) => Promise.resolve(text.includes('pg_stat_replication') ? rows : [{ in_recovery: false }]),
       close: () => undefined,
     };
-    const { postgres } = await readNode(sql, { host: 'h', port: 1 }, 100);
+    const { postgres } = await readNode(byParts(sql), { host: 'h', port: 1 }, 100);
     const lags = { state: 'streaming', syncState: 'async', flushLagBytes: 0, replayLagBytes: 0 };
     expect(postgres).toMatchObject({
       streams: [
@@ -209,6 +210,24 @@ describe('readNode', () => {
         { name: 'replica1', ...lags },
       ],
     });
+  });
+
+  it.each([
+    ['one statement', undefined, 1, { postgres: { accepting: true }, raft: { available: true } }],
+    ['a second if pgraft fails', '55000', 2, { postgres: { accepting: true }, raft: { problem: 'it fails' } }],
+    ['no second to a server that is starting', '57P03', 1, { postgres: { accepting: false, problem: 'it fails' } }],
+    ['no second over a broken connection', 'EPIPE', 1, { postgres: { accepting: false } }],
+  ])('sends %s', async (_, code, statements, answer) => {
+    const { query, close } = byParts({
+      query: async (__, text) =>
+        code !== undefined && text.includes('pgraft_get_nodes')
+          ? Promise.reject(Object.assign(new Error('it fails'), { code }))
+          : [{ in_recovery: true }],
+      close: () => undefined,
+    });
+    const counted = vi.fn(query);
+    expect(await readNode({ query: counted, close }, { host: 'h', port: 1 }, 100)).toMatchObject(answer);
+    expect(counted).toHaveBeenCalledTimes(statements);
   });
 });
 

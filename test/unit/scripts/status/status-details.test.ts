@@ -8,6 +8,7 @@ import type { Sql } from '../../../../scripts/access/sql.js';
 import { statusJson, statusPage } from '../../../../scripts/status/status-page.js';
 import type { ClusterView, NodeView } from '../../../../scripts/access/view.js';
 import { healthyView, withNode } from '../fakes.js';
+import { byParts } from '../fake-joint-query.js';
 
 const silent = { accepting: false, problem: 'connect ECONNREFUSED' } as const;
 const noRaft = { available: false, problem: 'connect ECONNREFUSED' } as const;
@@ -179,7 +180,7 @@ describe('another password of the superuser', () => {
       refusesPassword: ({ port }) => port === 5432,
       close: () => undefined,
     };
-    const ask = async (port: number) => (await readNode(sql, { host: '127.0.0.1', port }, 100)).postgres;
+    const ask = async (port: number) => (await readNode(byParts(sql), { host: '127.0.0.1', port }, 100)).postgres;
     expect(await ask(5433)).not.toHaveProperty('refusesPassword');
     const refusing = withNode(view, 1, { postgres: await ask(5432) });
     expect(remarksOf(refusing)).toEqual([

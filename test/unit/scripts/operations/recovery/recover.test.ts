@@ -21,6 +21,7 @@ import {
   unanswered,
 } from '../../fakes.js';
 import type { DockerOutcome } from '../../../../../scripts/access/docker-errors.js';
+import { byParts } from '../../fake-joint-query.js';
 
 const coded = (code: string, message: string) => Object.assign(new Error(message), { code });
 const ids = [1, 2, 3];
@@ -66,7 +67,15 @@ class Group {
       query: ({ port }, text, { values = [] }) => Promise.resolve().then(() => this.#answer(port - 5431, text, values)),
       close,
     };
-    return { prefix: 'pgraft', provider: 'registry', docker, sql, secrets: this.secrets, clock: this.clock, close };
+    return {
+      prefix: 'pgraft',
+      provider: 'registry',
+      docker,
+      sql: byParts(sql),
+      secrets: this.secrets,
+      clock: this.clock,
+      close,
+    };
   }
 
   /** Runs the equivalent of `npm run recover -- <name of id>`. @returns the reason if it stops */
