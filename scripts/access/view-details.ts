@@ -219,7 +219,7 @@ export const lostSlot = z.object({
   database: z.string(),
   /** As in pgraft_lost_slots; null for a slot that is gone and not recorded yet. */
   reason: z.string().nullable(),
-  lostAt: z
+  lostAt: z.coerce
     .date()
     .transform((date) => date.toISOString())
     .nullable(),

@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
+import { queryJointly } from '../access/joint-query.js';
 import type { Sql } from '../access/sql.js';
 import { messageOf } from '../lib/errors.js';
 import type { Backup, Gap, Backups, BackupsView } from '../access/view-details.js';
@@ -162,9 +163,9 @@ const fault = z.object({
 });
 
 async function readRecord(sql: Sql, primary: Endpoint, deadline: number) {
-  const [row] = await sql.query(primary, recordQuery, { deadline });
-  const faults = z.array(fault).parse(await sql.query(primary, faultsQuery, { deadline }));
-  return { ...record.optional().parse(row), faults };
+  const parts = [{ text: recordQuery }, { text: faultsQuery }];
+  const [[row] = [], faults] = await queryJointly(sql, primary, parts, deadline);
+  return { ...record.optional().parse(row), faults: z.array(fault).parse(faults) };
 }
 
 /** The record may lack the archive in use, as on the servers of a release. */

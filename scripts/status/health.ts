@@ -17,7 +17,7 @@ import { dockerFor, isHeard, unaskedLeader, unreachableProblem } from './machine
 import { sizeText } from './format.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
-import { standbyMeaning, standbyOf, standbyProblems } from './standby.js';
+import { followerProblem, siteProblems, standbyMeaning, standbyOf } from './standby.js';
 import { startingProblem, votesWhileStarting } from './starting-standby.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
 import { upgradeProblems } from './upgrade.js';
@@ -40,12 +40,12 @@ import prettyMs from 'pretty-ms';
 /** All problems, most severe first; empty when the cluster is healthy. */
 export function problemsOf(view: ClusterView): string[] {
   const standby = standbyOf(view);
-  if (standby !== undefined)
-    return [...standbyProblems(view, standby, (node) => processProblem(view, node)), ...tlsProblems(view)];
+  const ofSite = standby === undefined ? [] : siteProblems(view, standby);
   const found = [
     ...lostServerProblems(view),
-    ...clusterProblems(view),
-    ...view.nodes.flatMap((node) => nodeProblems(view, node)),
+    ...(standby === undefined ? clusterProblems(view) : ofSite),
+    // the servers of a demoted cluster, and of one that is being promoted, stop on purpose
+    ...(ofSite.length > 0 ? [] : view.nodes.flatMap((node) => nodeProblems(view, node, standby !== undefined))),
     ...networkProblems(view),
     ...missingProblems(view),
     ...verificationProblems(view),
@@ -123,14 +123,11 @@ function waitingLeader(leader: NodeView | undefined): string {
     : '';
 }
 
-function nodeProblems(view: ClusterView, node: NodeView): string[] {
+function nodeProblems(view: ClusterView, node: NodeView, follows = false): string[] {
+  const ofProcess = processProblem(view, node);
+  const ofRaft = () => ofProcess ?? silentRaftProblem(view, node) ?? membershipProblem(view, node) ?? roleProblem(node);
   const problem =
-    processProblem(view, node) ??
-    silentRaftProblem(view, node) ??
-    membershipProblem(view, node) ??
-    roleProblem(node) ??
-    pagesProblem(view, node) ??
-    streamProblem(view, node);
+    (follows ? followerProblem(node, ofProcess) : ofRaft()) ?? pagesProblem(view, node) ?? streamProblem(view, node);
   return [problem, busyProblem(view, node)].flatMap((one) => (one === undefined ? [] : `${node.container}: ${one}`));
 }
 
@@ -233,9 +230,11 @@ function pagesProblem(view: ClusterView, { id, name, postgres }: NodeView): stri
   const failures = postgres.accepting ? (postgres.checksumFailures ?? 0) : 0;
   if (failures === 0) return undefined;
   const before = primaryOf(view)?.id === id ? `${commandName('switchover')}, and then ` : '';
-  const command = commandName('reinit', name);
+  const [command, source] = standbyOf(view)
+    ? [commandName('follow', '--again'), 'archive']
+    : [commandName('reinit', name), 'primary'];
   const times = failures === 1 ? 'once' : `${failures} times`;
-  return `pages of its data are damaged (a wrong checksum was read ${times}): ${before}${command} gets a new copy from the primary`;
+  return `pages of its data are damaged (a wrong checksum was read ${times}): ${before}${command} gets a new copy from the ${source}`;
 }
 
 function streamProblem(view: ClusterView, node: NodeView): string | undefined {

@@ -5,6 +5,7 @@ import type { Container } from '../access/docker.js';
 import { readEach, type OnUnknown, type ServerEndpoint, type Sql } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';
 import type { PendingSettings } from '../access/view-details.js';
+import { standbyOf } from './standby.js';
 
 // The flag stays when a setting that never took effect is withdrawn, and no restart changes what is on the command line.
 const query = `
@@ -36,9 +37,11 @@ export async function readPendingSettings(
   return answers.filter(({ names }) => names.length > 0);
 }
 
-export function pendingRemarks({ pendingSettings = [] }: ClusterView): string[] {
+export function pendingRemarks(view: ClusterView): string[] {
+  const { pendingSettings = [] } = view;
+  const when = standbyOf(view) === undefined ? '' : ', once the cluster is promoted';
   return [...new Set(pendingSettings.flatMap(({ names }) => names))].map((name) => {
     const containers = pendingSettings.filter(({ names }) => names.includes(name)).map(({ container }) => container);
-    return `setting ${name} waits for a restart of ${containers.join(' and ')}; ${commandName('start')} does that for a declared setting`;
+    return `setting ${name} waits for a restart of ${containers.join(' and ')}; ${commandName('start')} does that for a declared setting${when}`;
   });
 }

@@ -5,6 +5,7 @@ import type { Pressure } from '../access/view-details.js';
 import { sizeText } from './format.js';
 import { isReportReplica, findNode, type ClusterView } from '../access/view.js';
 import { dockerFor } from './machine-advice.js';
+import { standbyOf } from './standby.js';
 
 const minute = 60_000;
 /** Milliseconds before each condition is reported, since most resolve themselves. */
@@ -47,7 +48,7 @@ export function pressureRemarks(view: ClusterView): string[] {
     ...absenceRemarks(view, pressure, context),
     ...preparedRemarks(pressure, context),
     ...transactionRemarks(pressure, context),
-    ...replayRemarks(pressure, context, isReportReplica(view, pressure.id)),
+    ...replayRemarks(view, pressure, context),
   ]);
 }
 
@@ -133,9 +134,12 @@ function transactionRemarks({ transaction }: Pressure, { age, isOlder }: ServerC
 }
 
 /** Stalled replay slows a failover: a standby must replay its backlog before promotion. */
-function replayRemarks({ replay }: Pressure, { name, age, isOlder }: ServerContext, isForReports: boolean): string[] {
-  if (replay === null) return [];
-  const effect = isForReports ? 'so that its rows grow older' : 'so that a failover would take longer';
+function replayRemarks(view: ClusterView, { id, replay }: Pressure, { name, age, isOlder }: ServerContext): string[] {
+  const follows = standbyOf(view) !== undefined;
+  // a promotion pauses a standby cluster's replay, and that is a problem with other remedies
+  if (replay === null || (follows && replay.paused)) return [];
+  const effect =
+    follows || isReportReplica(view, id) ? 'so that its rows grow older' : 'so that a failover would take longer';
   const on = `${commandName('psql', name)} -- -c`;
   if (replay.paused) {
     return [`replay is paused, ${effect}; ${on} "select pg_wal_replay_resume()" ends that`];

@@ -10,6 +10,7 @@ import { readExtensions } from './extensions.js';
 import { problemsOf } from './health.js';
 import { readProtection, type Protection } from '../access/protection.js';
 import { answering, answeringObjects, type ClusterObjects, type Docker } from '../access/docker.js';
+import { joining } from '../access/joint-query.js';
 import type { Live } from '../access/open.js';
 import { readLostServers } from './lost-servers.js';
 import { readPendingSettings } from './pending-settings.js';
@@ -23,7 +24,7 @@ import { readSettingDifferences } from './setting-differences.js';
 import { poolerProblems, readExporters, readPoolers } from './sidecars.js';
 import { readSlots } from './slots.js';
 import { followFactsOf, standbyOf } from './standby.js';
-import { openDetailReader, type DetailReader } from './unchecked.js';
+import { readAll } from './unchecked.js';
 import { readUpgrade } from './upgrade.js';
 import { readSiteIfKnown } from '../access/site.js';
 import type { Sql } from '../access/sql.js';
@@ -47,43 +48,22 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
     readPoolers(docker, objects, poolersDeadlines.usual),
   ]);
   if (cluster === undefined) return undefined;
-  // its companions wait for the promotion, and the other details are a primary's
-  if (standbyOf(cluster) !== undefined)
-    return {
-      ...cluster,
-      promotionStage: await readPromotionStage(docker, cluster),
-      tls: await readTlsView(docker, { ...objects, poolers: [] }, cluster),
-    };
+  const isPassive = standbyOf(cluster) !== undefined;
   const isSlow = cluster.nodes.some(({ postgres }) => postgres.accepting && postgres.slow === true);
-  const asksAgain = isSlow && poolerProblems({ ...cluster, poolers: quickly }).length > 0;
-  const view = { ...cluster, poolers: asksAgain ? await readPoolers(docker, objects, poolersDeadlines.slow) : quickly };
-  const sql = live.sql && sparingBusy(live.sql, view);
-  const { read, unchecked } = openDetailReader(problemsOf(view).length === 0);
-  const primary = primaryOf(view);
-  const [missing, extensions, exporters, lostServers, details] = await Promise.all([
-    primary &&
-      read('missing', async (deadline, onUnknown) =>
-        readMissing(docker, primary.container, deadline, (problem) => {
-          onUnknown(primary.id, problem);
-        }),
-      ),
-    primary && read('extensions', async (...asking) => readExtensions(docker, primary, ...asking)),
-    readExporters(docker, objects, view),
+  const asksAgain = !isPassive && isSlow && poolerProblems({ ...cluster, poolers: quickly }).length > 0;
+  const poolers = asksAgain ? await readPoolers(docker, objects, poolersDeadlines.slow) : quickly;
+  // the poolers and the exporter need a primary, which makes their logins
+  const view = isPassive
+    ? { ...cluster, promotionStage: await readPromotionStage(docker, cluster) }
+    : { ...cluster, poolers };
+  const [exporters, lostServers, details] = await Promise.all([
+    readExporters(docker, isPassive ? {} : objects, view),
     readLostServers(docker, objects, view),
-    readDetails({ docker, sql, read }, view, { ...objects, holders }),
+    readDetails(live, view, { ...objects, holders }),
   ]);
   // last, because its connections would count among those of the clients
   const tls = await readTlsView(docker, objects, view);
-  return {
-    ...view,
-    ...exporters,
-    ...(lostServers.length > 0 && { lostServers }),
-    missing,
-    extensions,
-    ...details,
-    tls,
-    unchecked,
-  };
+  return { ...view, ...exporters, ...(lostServers.length > 0 && { lostServers }), ...details, tls };
 }
 
 /** The servers show a promotion only once they end their recovery. Reading a stopped one would start a container. */
@@ -115,43 +95,37 @@ async function readEngines(prefix: string, docker: Docker): Promise<[ClusterObje
   return [objects, await readProtection(prefix, answering(docker, objects))];
 }
 
-/** One at a time: a server has one session, and a query that times out in its queue ends the one that runs. */
+/** All at once, so that a server gets one statement for them, and more only for its backups and logical slots. */
 async function readDetails(
-  { docker, sql, read }: Pick<Live, 'docker' | 'sql'> & Pick<DetailReader, 'read'>,
+  { docker, sql: plain }: Live,
   view: ClusterView,
   { containers, volumes, holders }: ClusterObjects & Pick<Protection, 'holders'>,
 ): Promise<Partial<ClusterView>> {
-  const protection = await read('protection', async (deadline, onUnknown) =>
-    readProtectionView(view, { holders, sql, volumes, deadline }, onUnknown),
-  );
-  const version = await read('version', async (...asking) => readVersionView(sql, view, ...asking));
-  if (sql === undefined) return { protection, version };
-  const servers = answeringServers(view);
-  const { id = 0, endpoint } = primaryOf(view) ?? {};
-  return {
-    protection,
-    version,
-    pressures: await read('pressures', async (...asking) => readPressures(sql, servers, ...asking)),
-    backups:
-      endpoint &&
-      (await read('backups', async (deadline, onUnknown) =>
-        readBackups(sql, endpoint, deadline, (problem) => {
-          onUnknown(id, problem);
-        }),
-      )),
-    logicalSlots: await read('logicalSlots', async (...asking) => readSlots(sql, view, ...asking)),
-    verification: await read('verification', async (...asking) => readVerification({ sql }, view, ...asking)),
-    upgrade: await read('upgrade', async (...asking) => readUpgrade(sql, view, ...asking)),
-    preloadProblems: await read('preloadProblems', async (...asking) =>
-      readPreloadProblems({ docker, sql }, view, ...asking),
-    ),
-    accessProblems: await read('accessProblems', async (...asking) => readAccessProblems(sql, view, ...asking)),
-    differences: await read('differences', async (...asking) =>
-      withoutReportSettings(view, await readSettingDifferences(sql, servers, ...asking)),
-    ),
-    failovers: await read('failovers', async (...asking) => readFailovers({ docker, sql }, view, ...asking)),
-    pendingSettings: await read('pendingSettings', async (deadline, onUnknown) =>
-      readPendingSettings(sql, servers, { containers, deadline }, onUnknown),
-    ),
-  };
+  const sql = plain && joining(sparingBusy(plain, view));
+  const [servers, primary] = [answeringServers(view), primaryOf(view)];
+  const isPassive = standbyOf(view) !== undefined;
+  const reader = isPassive ? view.nodes.find(({ postgres }) => postgres.accepting) : primary;
+  // those that need a primary ask for it; only it can end what the last verification has found
+  return readAll(problemsOf(view).length === 0, {
+    missing: async (deadline, onUnknown) =>
+      reader && readMissing(docker, reader.container, deadline, onUnknown.bind(undefined, reader.id)),
+    extensions: async (...asking) => primary && readExtensions(docker, primary, ...asking),
+    protection: async (deadline, onUnknown) => readProtectionView(view, { holders, sql, volumes, deadline }, onUnknown),
+    version: async (...asking) => readVersionView(sql, view, ...asking),
+    ...(sql && {
+      pressures: async (...asking) => readPressures(sql, servers, ...asking),
+      backups: async (deadline, onUnknown) =>
+        primary?.endpoint && readBackups(sql, primary.endpoint, deadline, onUnknown.bind(undefined, primary.id)),
+      logicalSlots: async (...asking) => readSlots(sql, view, ...asking),
+      verification: async (...asking) => (isPassive ? undefined : readVerification({ sql }, view, ...asking)),
+      upgrade: async (...asking) => readUpgrade(sql, view, ...asking),
+      preloadProblems: async (...asking) => readPreloadProblems({ docker, sql }, view, ...asking),
+      accessProblems: async (...asking) => readAccessProblems(sql, view, ...asking),
+      differences: async (...asking) =>
+        withoutReportSettings(view, await readSettingDifferences(sql, servers, ...asking)),
+      failovers: async (...asking) => readFailovers({ docker, sql }, view, ...asking),
+      pendingSettings: async (deadline, onUnknown) =>
+        readPendingSettings(sql, servers, { containers, deadline }, onUnknown),
+    }),
+  });
 }

@@ -13,7 +13,7 @@ import { dockerFor } from './machine-advice.js';
 import { networkRemarks } from './network.js';
 import { reportReplicaRemarks } from './report-replicas.js';
 import { logicalSlotRemarks } from './slot-lines.js';
-import { promotionRemarks } from './standby.js';
+import { promotionRemarks, standbyOf } from './standby.js';
 import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
 import { versionRemarks } from './version.js';
@@ -83,6 +83,10 @@ function passwordRemarks(view: ClusterView): string[] {
   const { prefix, nodes } = view;
   const refusing = nodes.find(({ postgres }) => postgres.accepting && postgres.refusesPassword === true);
   if (refusing === undefined) return [];
+  if (standbyOf(view) !== undefined)
+    return [
+      `its source has another password of role postgres: our commands go through docker exec; ${commandName('follow')} takes it`,
+    ];
   const command = `alter role postgres password '$(${dockerFor(view, refusing.id)} exec ${refusing.container} pgraft-node secret superuser)'`;
   return [
     `the password of role postgres was changed, or a restore did not find it: our commands go through docker exec. ` +

@@ -1,4 +1,4 @@
-/** The status of a cluster that has no primary on purpose: a standby cluster, or a demoted one. Pure. */
+/** What the status has in place of Raft's state for a standby cluster or a demoted one. Pure. */
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
 import type { FollowFacts } from '../access/follow-facts.js';
@@ -41,24 +41,22 @@ export function standbyOf(view: ClusterView): StandbyView | undefined {
   return { role, source, archive, delay, ...(lags.length > 0 && { lag: Math.max(...lags) }) };
 }
 
-/** @param ofProcess why a server does not serve, as for any cluster */
-export function standbyProblems(
-  view: ClusterView,
-  { role }: StandbyView,
-  ofProcess: (node: NodeView) => string | undefined,
-): string[] {
+export function siteProblems(view: ClusterView, { role }: StandbyView): string[] {
   if (role === 'promoting' || view.promotionStage === 'accepted')
     return [`a promotion is not finished; if none is running, run ${commandName('promote')}`];
-  if (role === 'demoted') {
-    const message = view.nodes.map(stateOf).find((state) => state?.site === 'demoted')?.message;
-    return [`it ${message || 'is demoted'}; ${afterDemotion}`];
-  }
-  return view.nodes.flatMap((node) => {
-    const facts = followFactsOf(node);
-    const problem =
-      facts?.replayed === undefined ? (facts?.fault ?? ofProcess(node) ?? whyNoPosition(node)) : followProblem(facts);
-    return problem === undefined ? [] : [`${node.container}: ${problem}`];
-  });
+  const message = view.nodes.map(stateOf).find((state) => state?.site === 'demoted')?.message;
+  return role === 'demoted' ? [`it ${message || 'is demoted'}; ${afterDemotion}`] : [];
+}
+
+/** @param ofProcess why the server does not serve, as for any cluster */
+export function followerProblem(node: NodeView, ofProcess: string | undefined): string | undefined {
+  const facts = followFactsOf(node);
+  return facts?.replayed === undefined ? (facts?.fault ?? ofProcess ?? whyNoPosition(node)) : followProblem(facts);
+}
+
+/** Whether the server's problem is one that its replay ends. */
+export function onlyLags({ problem, paused, lag = 0, delay }: FollowFacts): boolean {
+  return problem === undefined && paused === undefined && lag - delay > lagLimit;
 }
 
 /** This cluster still follows, and may be deployed, so it is no problem of its own. */
@@ -80,14 +78,15 @@ function whyNoPosition({ entryPoint }: NodeView): string {
   return 'its lag is not known: PostgreSQL has not reported its replay position';
 }
 
-function followProblem({ problem, paused, lag, delay }: FollowFacts): string | undefined {
+function followProblem(facts: FollowFacts): string | undefined {
+  const { problem, paused, lag } = facts;
   if (paused !== undefined) {
     const hold = `its replay is paused; after an interrupted promotion, ${commandName('promote', '--force')} with the same options goes on, and ${commandName('start')} resumes the replay`;
     return problem === undefined ? hold : `${problem}; ${hold}`;
   }
   if (problem !== undefined) return problem;
   if (lag === undefined) return 'it has not read the archive yet';
-  return lag - delay > lagLimit ? `it lags by ${durationText(lag)}` : undefined;
+  return onlyLags(facts) ? `it lags by ${durationText(lag)}` : undefined;
 }
 
 export function durationText(seconds: number): string {

@@ -13,7 +13,7 @@ import { protectionLines } from './protection.js';
 import { isNotableLag, remarksOf } from './remarks.js';
 import { reportReplicaLines } from './report-replicas.js';
 import { slotLines } from './slot-lines.js';
-import { followFactsOf, followText, promotionRemarks, sourceLine, standbyOf, type StandbyView } from './standby.js';
+import { followFactsOf, followText, sourceLine, standbyOf } from './standby.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
 import { verificationLines } from './verification-lines.js';
 import {
@@ -38,49 +38,30 @@ import { zonesThatMayFail } from './zones.js';
  */
 export function statusPage(view: ClusterView, paint: Paint = plain): string {
   const standby = standbyOf(view);
-  if (standby !== undefined) return pageOf(standbyBlocks(view, standby, paint));
-  const storage = storageLines(view);
-  const blocks = [
-    [paint.heading('=== Container Status ==='), ...containerLines(view, paint)],
-    [paint.heading('=== PostgreSQL Status ==='), ...postgresLines(view, paint)],
-    [paint.heading('=== Raft Status ==='), ...raftLines(view, paint)],
+  const block = (title: string, lines: readonly string[] = []) =>
+    lines.length === 0 ? [] : [paint.heading(`=== ${title} ===`), ...lines];
+  const ofRaft = () => [
+    block('Raft Status', raftLines(view, paint)),
     [leaderLine(view, paint)],
-    [paint.heading('=== Replication ==='), ...replicationLines(view, paint)],
-    [paint.heading('=== Failover ==='), ...failoverLines(view, paint)],
-    ...(view.logicalSlots === undefined
-      ? []
-      : [[paint.heading('=== Logical Slots ==='), ...slotLines(view, view.logicalSlots, paint)]]),
-    ...(view.machines === undefined ? [] : [[paint.heading('=== Machines ==='), ...machineLines(view, paint)]]),
-    ...(storage.length === 0 ? [] : [[paint.heading('=== Storage ==='), ...storage]]),
-    ...(view.backups === undefined ? [] : [[paint.heading('=== Backups ==='), ...backupLines(view, view.backups)]]),
-    ...(view.tls === undefined ? [] : [[paint.heading('=== TLS ==='), ...tlsLines(view.tls)]]),
-    ...(view.poolers === undefined ? [] : [[paint.heading('=== Poolers ==='), ...poolerLines(view.poolers)]]),
-    ...(view.exporter === undefined
-      ? []
-      : [[paint.heading('=== Monitoring ==='), ...exportersIn(view).map(exporterLine)]]),
-    [paint.heading('=== Health ==='), ...summaryLines(view, paint)],
+    block('Replication', replicationLines(view, paint)),
+    block('Failover', failoverLines(view, paint)),
   ];
-  return pageOf(blocks);
-}
-
-function pageOf(blocks: readonly (readonly string[])[]): string {
-  return blocks.map((lines) => lines.join('\n')).join('\n\n');
-}
-
-/** Without a Raft group, there is no leader, no stream and no failover to show. */
-function standbyBlocks(view: ClusterView, standby: StandbyView, paint: Paint): string[][] {
-  const following = [sourceLine(standby), ...table(view.nodes, ({ container }) => container, followText)];
-  return [
-    [paint.heading('=== Container Status ==='), ...containerLines(view, paint)],
-    [paint.heading('=== PostgreSQL Status ==='), ...postgresLines(view, paint)],
-    ...(standby.source === undefined ? [] : [[paint.heading('=== Standby Cluster ==='), ...following]]),
-    ...(view.tls === undefined ? [] : [[paint.heading('=== TLS ==='), ...tlsLines(view.tls)]]),
-    [
-      paint.heading('=== Health ==='),
-      ...verdictLines(view, paint),
-      ...promotionRemarks(view).map((remark) => paint.notable(`- ${remark}`)),
-    ],
+  const following = table(view.nodes, ({ container }) => container, followText);
+  const blocks = [
+    block('Container Status', containerLines(view, paint)),
+    block('PostgreSQL Status', postgresLines(view, paint)),
+    ...(standby === undefined ? ofRaft() : []),
+    block('Standby Cluster', standby?.source === undefined ? [] : [sourceLine(standby), ...following]),
+    block('Logical Slots', view.logicalSlots && slotLines(view, view.logicalSlots, paint)),
+    block('Machines', view.machines && machineLines(view, paint)),
+    block('Storage', storageLines(view)),
+    block('Backups', view.backups && backupLines(view, view.backups)),
+    block('TLS', view.tls && tlsLines(view.tls)),
+    block('Poolers', view.poolers && poolerLines(view.poolers)),
+    block('Monitoring', exportersIn(view).map(exporterLine)),
+    block('Health', summaryLines(view, paint)),
   ];
+  return blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
 }
 
 /** The page as JSON: the view and the conclusions drawn from it. */
@@ -236,23 +217,17 @@ function promotionText({ term, nodeId, timeline }: Promotion): string {
 
 function summaryLines(view: ClusterView, paint: Paint): string[] {
   const { up, voters, needed } = quorumOf(view);
+  const problems = problemsOf(view);
+  const sentence = `Cluster is ${healthSentence(view)}`;
   return [
-    `Quorum: ${up} of ${voters} voters answer, ${needed} needed`,
+    ...(standbyOf(view) === undefined ? [`Quorum: ${up} of ${voters} voters answer, ${needed} needed`] : []),
     `Provider: ${view.provider}`,
     ...versionLines(view),
     ...protectionLines(view),
     ...verificationLines(view),
-    ...verdictLines(view, paint),
-    ...remarksOf(view).map((remark) => paint.notable(`- ${remark}`)),
-  ];
-}
-
-function verdictLines(view: ClusterView, paint: Paint): string[] {
-  const problems = problemsOf(view);
-  const sentence = `Cluster is ${healthSentence(view)}`;
-  return [
     problems.length === 0 ? paint.good(sentence) : paint.bad(sentence),
     ...problems.map((problem) => paint.bad(`- ${problem}`)),
+    ...remarksOf(view).map((remark) => paint.notable(`- ${remark}`)),
   ];
 }
 

@@ -2,6 +2,7 @@
 import { commandName } from '../../base/commands.mjs';
 import { findNode, type ClusterView } from '../access/view.js';
 import { sizeText } from './format.js';
+import { standbyOf } from './standby.js';
 
 /** As the alerts in monitoring/alerts.yml. */
 const limits = { freeShare: 0.1, transactionAge: 1e9 };
@@ -33,8 +34,8 @@ export function storageRemarks(view: ClusterView): string[] {
   const small = `shared_buffers is sized for shared machines; if the servers have theirs to themselves, write into postgresSettings: "shared_buffers": "${advised}MB"`;
   return [
     ...full,
-    ...cloneRemarks(view),
-    ...(age >= limits.transactionAge ? [old] : []),
+    // a clone and a vacuum need a primary
+    ...(standbyOf(view) === undefined ? [...cloneRemarks(view), ...(age >= limits.transactionAge ? [old] : [])] : []),
     ...(advised === Infinity ? [] : [small]),
   ];
 }

@@ -27,32 +27,26 @@ const deadlines = { query: [2_000, 2_000], program: [10_000, 30_000] } as const;
 
 export const busyRemedy = 'end sessions there, or lower the load';
 
-export interface DetailReader {
-  readonly read: <T>(detail: Detail, ask: (deadline: number, onUnknown: OnUnknown) => Promise<T>) => Promise<T>;
-  /** What has stayed unknown so far. */
-  readonly unchecked: readonly Unchecked[];
-}
+type Readers = { readonly [Name in Detail]?: (deadline: number, onUnknown: OnUnknown) => Promise<ClusterView[Name]> };
 
 /**
- * Gives a detail a second try while the verdict depends on it. So nobody waits for it during a failover.
+ * Reads the details at once. One gets a second try while the verdict depends on it, so nobody waits during a failover.
  *
  * @param seemsHealthy by what was read before the details
  */
-export function openDetailReader(seemsHealthy: boolean): DetailReader {
-  const unchecked: Unchecked[] = [];
-  const read: DetailReader['read'] = async (detail, ask) => {
+export async function readAll(seemsHealthy: boolean, readers: Readers): Promise<Partial<ClusterView>> {
+  const reading = (Object.keys(readers) as Detail[]).map(async (detail) => {
     const attempt = async (deadline: number) => {
       const failures: Unchecked[] = [];
-      return { failures, value: await ask(deadline, (id, problem) => failures.push({ detail, id, problem })) };
+      const value = await readers[detail]?.(deadline, (id, problem) => failures.push({ detail, id, problem }));
+      return { failures, field: [detail, value] as const };
     };
     const [firstDeadline, secondDeadline] = deadlines['isProgram' in details[detail] ? 'program' : 'query'];
     const first = await attempt(firstDeadline);
-    const decides = seemsHealthy && first.failures.some(isJudged) && !unchecked.some(isJudged);
-    const { failures, value } = decides ? await attempt(secondDeadline) : first;
-    unchecked.push(...failures);
-    return value;
-  };
-  return { read, unchecked };
+    return seemsHealthy && first.failures.some(isJudged) ? attempt(secondDeadline) : first;
+  });
+  const read = await Promise.all(reading);
+  return { ...Object.fromEntries(read.map(({ field }) => field)), unchecked: read.flatMap(({ failures }) => failures) };
 }
 
 /** What forbids calling the cluster healthy, although nothing was found. Pure. */

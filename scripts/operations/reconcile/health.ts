@@ -1,18 +1,13 @@
 /** The steps that wait for health, and that configure the poolers and the exporter. */
-import { commandName } from '../../../base/commands.mjs';
 import type { Companion } from '../../../cluster/image-tag.js';
 import { openWatch } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { systemClock } from '../../lib/clock.js';
 import { nestedReport, type Report } from '../../lib/report.js';
-import { UserError } from '../../lib/errors.js';
-import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { onlyReading } from '../../lib/one-reading.js';
-import { problemsOf } from '../../status/health.js';
 import { readStatus } from '../../status/read-status.js';
-import { followFactsOf } from '../../status/standby.js';
 import { configureExporter, configurePoolers } from '../clients/companions.js';
-import { reachVerdict } from './reach-verdict.js';
+import { awaitReplay, reachVerdict } from './reach-verdict.js';
 import { settle } from '../shared/settle.js';
 import type { Run } from '../shared/step.js';
 
@@ -42,22 +37,10 @@ export async function awaitVerdict(run: Run): Promise<ClusterView> {
   );
 }
 
-/** The verdict on a cluster without a primary. A lag that the replay is reducing is waited for. @throws UserError */
+/** The verdict on a cluster without a primary. @throws UserError */
 export async function expectFollowing({ report, withLive }: Run): Promise<ClusterView> {
-  const probe = async () => {
-    const view = await withLive(readStatus);
-    if (view === undefined) throw new UserError('no container of the cluster is left');
-    const problems = problemsOf(view);
-    if (problems.length === 0) return found(view);
-    const facts = view.nodes.map(followFactsOf);
-    if (facts.some((one) => one?.replayed === undefined || one.problem !== undefined))
-      throw new UserError(problems.join('; '));
-    return notYet(problems.join('; '), { moving: facts.map((one) => one?.replayed).join() });
-  };
-  const wait = { deadline: 30_000, every: 500, fix: `see ${commandName('logs')}`, clock: systemClock };
-  return report.step('the cluster is healthy', async (progress) =>
-    waitUntil('the replay', probe, { ...wait, progress }),
-  );
+  const look = async () => withLive(readStatus);
+  return report.step('the cluster is healthy', async (progress) => awaitReplay({ look, clock: systemClock, progress }));
 }
 
 async function configure(companion: Companion, { cluster, withLive }: Run, report: Report): Promise<void> {

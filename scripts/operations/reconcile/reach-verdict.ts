@@ -7,6 +7,7 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { problemsOf } from '../../status/health.js';
 import { brokenCompanions } from '../../status/sidecars.js';
 import { slotProblems } from '../../status/slot-lines.js';
+import { followFactsOf, onlyLags } from '../../status/standby.js';
 import { verificationProblems } from '../../status/verification-lines.js';
 import type { ClusterView } from '../../access/view.js';
 
@@ -26,24 +27,19 @@ const deadlines = {
   starting: 2_000,
   // PostgreSQL retries a failed archive_command after a minute at the latest
   healthy: 75_000,
+  following: 30_000,
 };
 
 /** Call once the servers have settled. @throws UserError with the problems that npm run status names */
 export async function reachVerdict({ look, repair, clock, progress, isRestored }: VerdictTools): Promise<ClusterView> {
   const wait = { deadline: deadlines.healthy, every: 250, fix: `see ${commandName('status')}`, clock };
-  const read = async () => {
-    const view = await look();
-    if (view === undefined)
-      throw new UserError(`no container of the cluster is left; run ${commandName('start')} again`);
-    return view;
-  };
   const judged = ({ logicalSlots, ...view }: ClusterView): ClusterView => ({
     ...view,
     logicalSlots: isRestored && logicalSlots ? { ...logicalSlots, lost: [] } : logicalSlots,
   });
   const lasts = debounce(deadlines.starting, clock);
   const started = async () => {
-    const view = await read();
+    const view = await existing(look);
     const broken = brokenCompanions(view);
     return broken.length === 0 || lasts(true) ? found(view) : notYet(`no working ${broken.join(' and ')}`);
   };
@@ -52,7 +48,7 @@ export async function reachVerdict({ look, repair, clock, progress, isRestored }
   if (broken.length === 0 && problemsOf(judged(before)).length === 0) return before;
   for (const companion of broken) await repair(companion);
   const healthy = async () => {
-    const whole = await read();
+    const whole = await existing(look);
     const view = judged(whole);
     // only another verification, or an operator's acknowledgement, ends these problems
     const isLost = view.logicalSlots?.lost.some(({ reason }) => reason !== null) === true;
@@ -62,4 +58,26 @@ export async function reachVerdict({ look, repair, clock, progress, isRestored }
     return problems.length === 0 ? found(whole) : notYet(problems.join('; '));
   };
   return waitUntil('a healthy cluster', healthy, { ...wait, ...(progress && { progress }) });
+}
+
+/** For a standby cluster. Only a lag is waited for beyond the deadline, while the servers that have it replay. */
+export async function awaitReplay({ look, clock, progress }: Omit<VerdictTools, 'repair'>): Promise<ClusterView> {
+  const probe = async () => {
+    const view = await existing(look);
+    const problems = problemsOf(view);
+    if (problems.length === 0) return found(view);
+    const facts = view.nodes.map(followFactsOf);
+    if (facts.some((one) => one?.replayed === undefined || one.problem !== undefined))
+      throw new UserError(problems.join('; '));
+    const lagging = facts.flatMap((one) => (one && onlyLags(one) ? [one.replayed] : []));
+    return notYet(problems.join('; '), lagging.length === problems.length ? { moving: lagging.join() } : {});
+  };
+  const wait = { deadline: deadlines.following, every: 500, fix: `see ${commandName('logs')}`, clock };
+  return waitUntil('the replay', probe, { ...wait, ...(progress && { progress }) });
+}
+
+async function existing(look: VerdictTools['look']): Promise<ClusterView> {
+  const view = await look();
+  if (view === undefined) throw new UserError(`no container of the cluster is left; run ${commandName('start')} again`);
+  return view;
 }

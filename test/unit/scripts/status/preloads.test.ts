@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readPreloadProblems } from '../../../../scripts/status/preloads.js';
-import { openDetailReader } from '../../../../scripts/status/unchecked.js';
+import { readAll } from '../../../../scripts/status/unchecked.js';
 import { failed, fakeDocker, healthyView, ok, unanswered } from '../fakes.js';
 
 const pooler = { container: 'pgraft-rw', leads: 'primary', port: 6432, problem: undefined } as const;
@@ -15,12 +15,11 @@ async function statusWith(value: string | Error, login = ok()) {
   });
   const query = () =>
     value instanceof Error ? Promise.reject(value) : Promise.resolve([{ name: 'local_preload_libraries', value }]);
-  const { read, unchecked } = openDetailReader(true);
   const sql = { query, close: () => undefined };
-  const preloadProblems = await read('preloadProblems', async (...asking) =>
-    readPreloadProblems({ docker, sql }, view, ...asking),
-  );
-  return { problems: problemsOf({ ...view, preloadProblems, unchecked }), logins };
+  const details = await readAll(true, {
+    preloadProblems: async (...asking) => readPreloadProblems({ docker, sql }, view, ...asking),
+  });
+  return { problems: problemsOf({ ...view, ...details }), logins };
 }
 
 describe('the libraries that all sessions load', () => {

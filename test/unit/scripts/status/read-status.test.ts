@@ -6,7 +6,10 @@ import type { Sql, SqlRow } from '../../../../scripts/access/sql.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readStatus } from '../../../../scripts/status/read-status.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
+import { statusPage } from '../../../../scripts/status/status-page.js';
 import { container, dockerAnswering, failed, healthyView, ok, withNode } from '../fakes.js';
+import { followingView } from './following-view.js';
+import { byParts } from '../fake-joint-query.js';
 
 vi.mock('../../../../scripts/access/read.js');
 
@@ -28,23 +31,25 @@ const judged = [
 
 interface Trouble {
   /** The primary fails so many of the queries that contain one of `parts`. */
-  readonly slow?: { readonly parts: readonly string[]; readonly failures: number };
+  readonly slow?: { readonly parts: readonly string[]; readonly failures: number; readonly code?: string };
   readonly rows?: typeof answers;
   readonly exec?: (deadline: number) => DockerOutcome;
 }
 
 async function statusWith({ slow, rows, exec = () => ok() }: Trouble = {}) {
-  const waits: number[] = [];
-  const sql: Sql = {
-    query: async ({ port }, text, { deadline }) => {
-      if (port === 5432 && slow?.parts.some((part) => text.includes(part)) === true && waits.length < slow.failures) {
-        waits.push(deadline);
-        return Promise.reject(new Error('timed out'));
+  let failures = 0;
+  const ofParts = byParts({
+    query: async ({ port }, text) => {
+      if (port === 5432 && slow?.parts.some((part) => text.includes(part)) === true && failures < slow.failures) {
+        failures += 1;
+        return Promise.reject(Object.assign(new Error('timed out'), { code: slow.code ?? '57014' }));
       }
       return Object.entries({ ...answers, ...rows }).find(([part]) => text.includes(part))?.[1] ?? [];
     },
     close: () => undefined,
-  };
+  });
+  const query = vi.fn(ofParts.query);
+  const sql: Sql = { ...ofParts, query };
   const docker: Live['docker'] = {
     ...dockerAnswering(() => ''),
     objects: async () => Promise.resolve({ containers: [container(1), container(2)], volumes: [], networks: [] }),
@@ -52,7 +57,8 @@ async function statusWith({ slow, rows, exec = () => ok() }: Trouble = {}) {
   };
   const view = await readStatus({ prefix: 'pgraft', docker, sql } as Live);
   if (view === undefined) throw new Error('no cluster');
-  return { problems: problemsOf(view), remarks: remarksOf(view), waits };
+  const statements = [5432, 5433].map((port) => query.mock.calls.filter(([one]) => one.port === port).length);
+  return { problems: problemsOf(view), remarks: remarksOf(view), statements, page: statusPage(view) };
 }
 
 const never = (...parts: string[]) => ({ slow: { parts, failures: Infinity } });
@@ -64,7 +70,7 @@ beforeEach(() => {
 
 describe('the status', () => {
   it('is healthy when the servers say that they have no such thing', async () => {
-    expect(await statusWith()).toMatchObject({ problems: [], remarks: [] });
+    expect(await statusWith()).toMatchObject({ problems: [], remarks: [], statements: [1, 1] });
   });
 
   it.each(judged)('is not healthy without %s', async (subject, part) => {
@@ -75,13 +81,13 @@ describe('the status', () => {
   });
 
   it.each(judged)('asks again for %s', async (_, part) => {
-    const status = await statusWith({ slow: { parts: [part], failures: 1 } });
+    const status = await statusWith({ slow: { parts: [part], failures: 2 } });
     expect(status).toMatchObject({ problems: [], remarks: [] });
   });
 
   it('reports what the second try finds', async () => {
     const rows = { has_gaps: [{ wanted: true, failure: 'the store is full' }] };
-    const { problems } = await statusWith({ slow: { parts: ['has_gaps'], failures: 1 }, rows });
+    const { problems } = await statusWith({ slow: { parts: ['has_gaps'], failures: 2 }, rows });
     expect(problems).toContain('backups are failing: the store is full');
   });
 
@@ -110,23 +116,56 @@ describe('the status', () => {
     ['settings that wait for a restart', 'pending_restart'],
     ['recent failovers', 'pgraft_get_events'],
   ])('only remarks that it lacks %s', async (subject, part) => {
-    expect(await statusWith(never(part))).toEqual({ problems: [], remarks: [unchecked(subject)], waits: [2_000] });
+    // all together, and then each alone
+    expect(await statusWith(never(part))).toMatchObject({
+      problems: [],
+      remarks: [unchecked(subject)],
+      statements: [1 + 9, expect.any(Number)],
+    });
   });
 
   it('asks again only once of a server that has begun to hang', async () => {
-    const { waits, problems } = await statusWith(never(''));
-    // nine details are queried
-    expect(waits).toHaveLength(9 + 1);
+    const { statements, problems } = await statusWith({ slow: { parts: [''], failures: Infinity, code: '' } });
+    expect(statements[0]).toBe(2);
     expect(problems).toHaveLength(judged.length);
   });
 
   it('remarks at once while the cluster is unhealthy anyway', async () => {
     const postgres = { accepting: false, problem: 'refused' } as const;
     vi.mocked(readCluster).mockResolvedValue(withNode(healthyView(2), 2, { postgres }));
-    expect(await statusWith(never('has_gaps'))).toEqual({
+    expect(await statusWith(never('has_gaps'))).toMatchObject({
       problems: [expect.stringContaining('pgraft-replica1: PostgreSQL does not answer')],
       remarks: [unchecked('the backups')],
-      waits: [2_000],
+      statements: [1 + 9, 0],
     });
+  });
+});
+
+describe('the status of a standby cluster', () => {
+  beforeEach(() => {
+    vi.mocked(readCluster).mockResolvedValue(followingView());
+  });
+
+  it('has what needs no primary, and no more', async () => {
+    const rows = { pg_ls_waldir: [{ ...calm, wal: { bytes: 1, expected: 1, maximum: 1 }, transactionAge: 5 }] };
+    const { page, ...status } = await statusWith({ rows });
+    expect(status).toEqual({ problems: [], remarks: [], statements: [1, 1] });
+    expect(page).toMatch(/=== Standby Cluster ===[^]*=== Storage ===[^]*Version: [^]*Cluster is healthy: a standby/);
+    expect(page).not.toMatch(/Raft|Leader|Quorum|Failover|verif/);
+  });
+
+  it.each<[string, Trouble]>([
+    ['admits no client', { rows: { hba_file: [{ rules: 'closed' }] } }],
+    ['could not check data protection', never('as marked')],
+    ['which the image lacks', { exec: () => ok('absent\textension\t/lib/vector\textension vector\tvector\n') }],
+  ])('is not healthy with: %s', async (problem, trouble) => {
+    expect((await statusWith(trouble)).problems).toContainEqual(expect.stringContaining(problem));
+  });
+
+  it('does not promise a restart that start leaves out there', async () => {
+    const rows = { pending_restart: [{ name: 'shared_buffers', setting: '1', pending: true }] };
+    expect((await statusWith({ rows })).page).toMatch(
+      /shared_buffers waits for a restart.*once the cluster is promoted/,
+    );
   });
 });
