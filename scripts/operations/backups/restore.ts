@@ -1,4 +1,5 @@
 /** Creates a new cluster from a backup. The source cluster is left unchanged. */
+import { commandName } from '../../../base/commands.mjs';
 import { portsInside } from '../../../cluster/endpoints.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
@@ -34,6 +35,7 @@ import { removeSecrets, secretsPath } from '../../state/secrets.js';
 import { momentText } from '../../status/backup-lines.js';
 import { readBackups, restorableRanges } from '../../status/backups.js';
 import type { Live } from '../../access/open.js';
+import { readSiteIfKnown } from '../../access/site.js';
 import { readCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
 import { findArchive } from './backup-settings.js';
@@ -188,6 +190,11 @@ export async function chooseArchive(
   const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
   await findArchive(prefix, running, live.docker);
   const archives = readArchives(prefix);
+  const { following } = archives.length === 0 ? await readSiteIfKnown(prefix, live.docker) : {};
+  if (following !== undefined)
+    throw new UserError(
+      `cluster ${prefix} is a standby of cluster ${following.source}, whose backups it reads; ${commandName('status')} names that archive, and its own begin with ${commandName('promote')}`,
+    );
   if (archives.length === 0)
     throw new UserError(
       `cluster ${prefix} has no backups; set backup, then deploy. If it had some, put back your copy of ${archivesPath(prefix)}, or name their store in backup and ${givePrivateKey}`,

@@ -33,6 +33,7 @@ function withPrimary(purpose: string): Rules {
 }
 
 const noRecovery = { refusal: 'and no recovery may make it accept writes' };
+const noMembers = { refusal: 'so it has no Raft group whose members could be put into a state' };
 
 export const commandModes: Readonly<Record<Command, Rules>> = {
   // it starts the servers that `promote` and `follow` need, whatever its steps do afterwards
@@ -62,7 +63,7 @@ export const commandModes: Readonly<Record<Command, Rules>> = {
   'update-postgres': always,
   // a promotion whose first server is lost needs it
   recover: { ...withCluster, following: noRecovery, demoted: noRecovery },
-  adopt: withCluster,
+  adopt: { ...withCluster, following: noMembers, demoted: noMembers },
   destroy: always,
   // it answers each request of `promote` by itself
   demote: always,

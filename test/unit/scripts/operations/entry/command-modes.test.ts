@@ -34,9 +34,9 @@ const expected: Record<Mode, readonly string[]> = {
   forming: [],
   restoring: [],
   serving: [],
-  following: [...needingPrimary, 'recover'],
+  following: [...needingPrimary, 'recover', 'adopt'],
   promoting: needingPrimary,
-  demoted: [...needingPrimary, 'promote', 'recover'],
+  demoted: [...needingPrimary, 'promote', 'recover', 'adopt'],
   upgrading: needingPrimary,
   unknown: [],
 };
