@@ -1,11 +1,13 @@
 /** Lets a fake that knows single statements answer those of queryJointly(). */
 import type { Sql, SqlRow } from '../../../scripts/access/sql.js';
 
-export function byParts({ query, ...rest }: Sql): Sql {
+export function byParts(sql: Sql): Sql {
   return {
-    ...rest,
+    ...sql,
     query: async (endpoint, text, options) =>
-      answerParts(text, options.values ?? [], async (part, values) => query(endpoint, part, { ...options, values })),
+      answerParts(text, options.values ?? [], async (part, values) =>
+        sql.query(endpoint, part, { ...options, values }),
+      ),
   };
 }
 

@@ -218,15 +218,15 @@ describe('readNode', () => {
     ['no second to a server that is starting', '57P03', 1, { postgres: { accepting: false, problem: 'it fails' } }],
     ['no second over a broken connection', 'EPIPE', 1, { postgres: { accepting: false } }],
   ])('sends %s', async (_, code, statements, answer) => {
-    const { query, close } = byParts({
+    const sql = byParts({
       query: async (__, text) =>
         code !== undefined && text.includes('pgraft_get_nodes')
           ? Promise.reject(Object.assign(new Error('it fails'), { code }))
           : [{ in_recovery: true }],
       close: () => undefined,
     });
-    const counted = vi.fn(query);
-    expect(await readNode({ query: counted, close }, { host: 'h', port: 1 }, 100)).toMatchObject(answer);
+    const counted = vi.spyOn(sql, 'query');
+    expect(await readNode(sql, { host: 'h', port: 1 }, 100)).toMatchObject(answer);
     expect(counted).toHaveBeenCalledTimes(statements);
   });
 });

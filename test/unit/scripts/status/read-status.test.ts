@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { DockerOutcome } from '../../../../scripts/access/docker-errors.js';
 import type { Live } from '../../../../scripts/access/open.js';
 import { readCluster } from '../../../../scripts/access/read.js';
-import type { Sql, SqlRow } from '../../../../scripts/access/sql.js';
+import type { SqlRow } from '../../../../scripts/access/sql.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readStatus } from '../../../../scripts/status/read-status.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
@@ -38,7 +38,7 @@ interface Trouble {
 
 async function statusWith({ slow, rows, exec = () => ok() }: Trouble = {}) {
   let failures = 0;
-  const ofParts = byParts({
+  const sql = byParts({
     query: async ({ port }, text) => {
       if (port === 5432 && slow?.parts.some((part) => text.includes(part)) === true && failures < slow.failures) {
         failures += 1;
@@ -48,8 +48,7 @@ async function statusWith({ slow, rows, exec = () => ok() }: Trouble = {}) {
     },
     close: () => undefined,
   });
-  const query = vi.fn(ofParts.query);
-  const sql: Sql = { ...ofParts, query };
+  const query = vi.spyOn(sql, 'query');
   const docker: Live['docker'] = {
     ...dockerAnswering(() => ''),
     objects: async () => Promise.resolve({ containers: [container(1), container(2)], volumes: [], networks: [] }),
