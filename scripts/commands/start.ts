@@ -14,6 +14,7 @@ import { openProgress, type Progress } from '../lib/progress.js';
 import { progressReport } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
 import { paintFor } from '../status/format.js';
+import { standbyOf } from '../status/standby.js';
 import { statusPage } from '../status/status-page.js';
 import { startCluster } from '../operations/deploy/start.js';
 import { confirmChange } from '../operations/deploy/confirm-change.js';
@@ -46,7 +47,7 @@ export async function run(): Promise<number> {
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
   // the poolers of hosts are for the applications on those machines
   const isPooled = view.poolers !== undefined && settings.hosts === undefined;
-  const url = isPooled ? commandOutput('url', '--session') : commandOutput('url');
+  const url = commandOutput('url', ...(standbyOf(view) ? ['--read-only'] : isPooled ? ['--session'] : []));
   console.log(`Done in ${prettyMs(performance.now() - begin)}. Connect with: psql "${url}"`);
   return 0;
 }

@@ -221,7 +221,7 @@ function summaryLines(view: ClusterView, paint: Paint): string[] {
   const sentence = `Cluster is ${healthSentence(view)}`;
   return [
     ...(standbyOf(view) === undefined ? [`Quorum: ${up} of ${voters} voters answer, ${needed} needed`] : []),
-    `Provider: ${view.provider}`,
+    ...(view.provider === undefined ? [] : [`Provider: ${view.provider}`]),
     ...versionLines(view),
     ...protectionLines(view),
     ...verificationLines(view),
