@@ -64,7 +64,8 @@ const memberFacts = `
 /** Reads a server's state in one statement, and in a second without pgraft if that fails. It never throws. */
 export async function readNode(sql: Sql, endpoint: Endpoint, deadline: number): Promise<SqlAnswer> {
   const ask = async (...texts: string[]): Promise<SqlAnswer> => {
-    const parts = [postgresFacts, streamFacts, ...texts].map((text) => ({ text }));
+    // in one line, because a server without pgraft logs it each time
+    const parts = [postgresFacts, streamFacts, ...texts].map((text) => ({ text: text.replaceAll(/\s+/g, ' ') }));
     const [[facts = {}] = [], streams = [], [raft] = [], members = []] = await queryJointly(
       sql,
       endpoint,
