@@ -11,7 +11,7 @@ import { readDemotion } from '../backups/store-files.js';
 
 function refusal(prefix: string, state: string): UserError {
   return new UserError(
-    `nothing was changed: cluster ${prefix} is ${state}, and only ${commandName('promote')} changes that`,
+    `nothing was changed: cluster ${prefix} is ${state}, and only ${commandName('promote')} changes that; see ${commandName('status')}`,
   );
 }
 
