@@ -128,7 +128,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'preferred-primary': { long: ['extension/server/preferred-primary', 'cluster/preferred-primary'] },
   'report-replica': { long: ['extension/server/report-replica', 'cluster/report-replica'] },
   zones: { long: ['hosts/zones'] },
-  sites: { long: [...inside('cluster/sites', 'delayed failovers interrupted'), 'hosts/promotion'] },
+  sites: { long: [...inside('cluster/sites', 'delayed every-command failovers interrupted'), 'hosts/promotion'] },
   'site-faults': { long: inside('cluster/sites', 'changed-source second-faults undo') },
   'last-copy': { long: ['cluster/sites/last-copy'] },
   'site-moves': { long: ['cluster/sites/move'] },

@@ -1,0 +1,91 @@
+/** Every command on a standby cluster, and on its source after the move: each works, or refuses truly. */
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { commands } from '../../../base/commands.mjs';
+import { followNotes } from './notes.js';
+import { TwoSites, type SiteName } from './two-sites.js';
+
+vi.setConfig({ testTimeout: 5 * 60_000, hookTimeout: 10 * 60_000 });
+
+type Name = keyof typeof commands;
+/** The exit status and what is said; or a refusal because of the mode. */
+type Outcome = readonly [status: number, says: RegExp] | 'refuses';
+
+interface Row {
+  readonly args?: readonly string[];
+  readonly following: Outcome;
+  readonly demoted: Outcome;
+}
+
+const both = (outcome: Outcome, ...args: string[]): Row => ({ args, following: outcome, demoted: outcome });
+const healthy =
+  /=== Storage ===[^]*Version: \d[^]*Cluster is healthy: a standby of cluster \S+, which accepts no writes\s*$/;
+
+const rows: Record<Name, Row> = {
+  status: { following: [0, healthy], demoted: [1, /Cluster is not healthy: it accepts no writes\n- it is demoted/] },
+  start: { following: [0, /healthy: a standby of cluster[^]*url --read-only/], demoted: 'refuses' },
+  url: both([0, /^postgres(ql)?:\/\/app:/m], '--read-only'),
+  psql: {
+    args: ['primary', '--', '-d', 'app', '-Atc', 'select text from notes'],
+    following: [0, /^first$/m],
+    demoted: [2, /connection to server .* failed/],
+  },
+  logs: both([0, /database system is/]),
+  targets: both([0, /"job": "pgraft"/], '--container'),
+  plan: both([0, /Safe|No changes|nothing/i]),
+  deploy: both([0, /Safe|No changes|nothing/i]),
+  switchover: both('refuses'),
+  maintain: both('refuses', 'primary'),
+  verify: both('refuses'),
+  reinit: both('refuses', 'primary'),
+  drill: both('refuses'),
+  backup: both('refuses'),
+  backups: { following: 'refuses', demoted: [0, /full, .* stored/] },
+  restore: both('refuses', '--database', 'app', '--into', 'before', '--to', 'latest'),
+  follow: { following: [0, /Cluster is healthy: a standby of cluster/], demoted: [1, /standbyOf/] },
+  'rotate-key': both('refuses'),
+  'rotate-password': both('refuses', 'app'),
+  'rotate-tls': both([1, /TLS/]),
+  'update-postgres': both([0, /The image has PostgreSQL|is available/]),
+  recover: both('refuses'),
+  adopt: both('refuses'),
+  destroy: both([1, /belongs to a stack of your own/], '--yes'),
+  // last, since it makes the move
+  promote: { following: [0, /Cluster is healthy/], demoted: 'refuses' },
+};
+
+/** What a cluster without a primary was told when that was taken for an outage. */
+const falsehoods = /voters? answers? and|has no backups|reports its members|no Raft leader|could not check|: undefined/;
+
+let sites: TwoSites;
+
+beforeAll(async () => {
+  sites = await TwoSites.open({ nodes: 1 });
+  await followNotes(sites);
+});
+afterAll(async () => sites.close());
+
+it('has a row for each command', () => {
+  expect(Object.keys(rows).sort()).toEqual(Object.keys(commands).sort());
+});
+
+describe.each<['following' | 'demoted', SiteName, RegExp]>([
+  ['following', 'west', /is a standby of cluster \S+-east/],
+  ['demoted', 'east', /is demoted in favour of cluster \S+-west/],
+])('in the mode %s', (mode, site, words) => {
+  it.each(Object.keys(rows) as Name[])('%s', async (name) => {
+    const { args = [], [mode]: outcome } = rows[name];
+    // the store's wrapper of docker keeps containers from Debian's packages
+    const env = name === 'update-postgres' ? { PATH: process.env['PATH'] } : {};
+    const { status, output } = await sites.app.command([name, ...args], sites.prefix(site), { env });
+    if (name !== 'logs') expect(output).not.toMatch(falsehoods);
+    const [expected, says] = outcome === 'refuses' ? [name === 'verify' ? 3 : 1, words] : outcome;
+    expect(output).toMatch(says);
+    expect(status, output).toBe(expected);
+    if (outcome !== 'refuses') return;
+    const advised = [...output.matchAll(/npx pgraft-cluster ([a-z-]+)/g)].map(([, other]) => rows[other as Name][mode]);
+    expect(
+      advised.filter((other) => other !== 'refuses'),
+      output,
+    ).not.toEqual([]);
+  });
+});
