@@ -42,6 +42,19 @@ const ownRules = {
   ),
 };
 
+const ofImage = String.raw`/^pgraft-(node|pooler|exporter)( |$)|^pgraft-$|-v pgraft-node|\x2F(var\x2F(lib|run)|usr\x2F(lib|share))\x2F(postgresql|pgraft)|\x2Fdev\x2Fshm|\x2Fusr\x2Flocal\x2Fbin/`;
+const imageRules = {
+  client: forbid(
+    // that of a regular expression takes one argument
+    "CallExpression[callee.property.name='exec'][arguments.length>1], ArrayExpression > Literal[value='exec']:first-child",
+    'Run it with runIn() of scripts/access/image/client.ts.',
+  ),
+  words: forbid(
+    `Literal[value=${ofImage}], TemplateElement[value.raw=${ofImage}]`,
+    'Only scripts/access/ spells the commands and paths of an image: see client.ts, snippets.ts and paths.ts in image/.',
+  ),
+};
+
 /**
  * Forbids starting docker and opening connections. The option lists the modules that a file may import all the same.
  *
@@ -164,6 +177,12 @@ export default tseslint.config(
     rules: { 'folders/order': 'error' },
   },
   { files: ['scripts/operations/**/*.{ts,mjs}'], rules: { 'folders/floors': 'error' } },
+  {
+    files: ['scripts/**/*.{ts,mjs}'],
+    ignores: ['scripts/access/**'],
+    plugins: { image: { rules: imageRules } },
+    rules: { 'image/client': 'error', 'image/words': 'error' },
+  },
   // these speak the protocols, on an engine's connections
   {
     files: ['scripts/access/*.ts'],

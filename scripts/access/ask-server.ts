@@ -1,6 +1,7 @@
 /** Asks a server's PostgreSQL from inside its container, which needs neither a password nor a published port. */
 import type { Docker } from './docker.js';
 import { asSuperuser, sessionOptions } from './sql.js';
+import { installed } from './image/paths.js';
 
 /** A server that is `down` is known to have no PostgreSQL to ask. Any other failure leaves its state unknown. */
 export type Answer<T> =
@@ -12,6 +13,32 @@ const options = `${sessionOptions} -c search_path=pg_catalog -c lock_timeout=5s`
 
 /** Begins a command that runs psql. */
 export const withSession = ['env', `PGOPTIONS=${options}`, 'PGCLIENTENCODING=UTF8'];
+
+const writable = ['--dbname=postgres', '--command=select writable from pgraft_get_cluster_status()'];
+const schemaOnly = ['--username=postgres', '--schema-only', '--no-role-passwords', '--no-subscriptions'];
+
+/** PostgreSQL's programs in a server's container, for runIn(). */
+export const postgresCommands = {
+  /** @param given the session's PGOPTIONS. @default - the server's own settings */
+  logIn: (given?: string) => ({
+    words: [...(given === undefined ? [] : ['env', `PGOPTIONS=${given}`]), ...asSuperuser, '--command', 'select 1'],
+    onlyReads: true,
+  }),
+  isWritable: {
+    words: ['env', `PGOPTIONS=${sessionOptions}`, 'psql', '--no-psqlrc', '--no-align', '--tuples-only', ...writable],
+    onlyReads: true,
+  },
+  checkpoint: { words: [...asSuperuser, '--command', 'checkpoint'] },
+  analyze: {
+    words: [...withSession, 'vacuumdb', '--username=postgres', '--all', '--analyze-only', '--missing-stats-only'],
+  },
+  dumpSchema: (version: number) => ({
+    words: [...withSession, `${installed.programs}/${version}/bin/pg_dumpall`, ...schemaOnly],
+    onlyReads: true,
+  }),
+  /** A script of bash that reads with askFunction. */
+  asking: (...script: string[]) => ({ words: [...withSession, 'bash', '-c', ...script], onlyReads: true }),
+};
 
 /**
  * The bash function `ask <database> <statement> [option of psql]`. PGDATABASE, because psql would take a name with = for a

@@ -1,6 +1,7 @@
 /** What a server of a standby cluster tells of itself (images/server/node/follow-status.sh). Pure. */
 import * as z from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
+import { codeFor, followWordings } from './image/released-wordings.js';
 
 const message = z.string().transform(serverMessage).optional();
 const figure = z.coerce.number().optional();
@@ -29,6 +30,8 @@ const schema = z.object({
   paused: z.literal('yes').optional(),
   /** Why it gets no further WAL. */
   problem: message,
+  /** Of that problem. Decide by this, never by its words. */
+  code: z.enum(['bad-segment', 'store-unread']).optional().catch(undefined),
 });
 
 export type FollowFacts = Readonly<z.infer<typeof schema>>;
@@ -36,5 +39,7 @@ export type FollowFacts = Readonly<z.infer<typeof schema>>;
 /** From the lines `follow_<name>=<value>` of `text`; undefined without them. */
 export function readFollowFacts(text: string): FollowFacts | undefined {
   const pairs = [...text.matchAll(/^follow_(\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]);
-  return schema.safeParse(Object.fromEntries(pairs)).data;
+  const facts = schema.safeParse(Object.fromEntries(pairs)).data;
+  const code = facts?.code ?? codeFor(followWordings, facts?.problem ?? '');
+  return facts && { ...facts, ...(code && { code }) };
 }

@@ -3,7 +3,8 @@ import * as z from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
 import type { Docker } from './docker.js';
 import { readFollowFacts, type FollowFacts } from './follow-facts.js';
-import { onlyReading } from '../lib/one-reading.js';
+import { ofNode, runIn } from './image/client.js';
+import { reasonWordings } from './image/released-wordings.js';
 
 const schema = z.object({
   data: z.enum(['none', 'present']),
@@ -45,11 +46,8 @@ export type NodeAnswer =
 
 /** Older images report no `reason`, so derive it from the message. */
 function legacyReason({ phase, message }: AnsweredState): NodeState['reason'] {
-  if (phase === 'starting' && message.startsWith('replays its WAL')) return 'replaying';
-  if (phase === 'starting' && message.startsWith('PostgreSQL ended with status')) return 'crashing';
-  if (message.startsWith('copies the data of')) return 'copying';
-  const searches = /\b(looks|waits) for (the|a) confirmed primary\b/.test(message);
-  return searches && (phase === 'rejoining' || phase === 'waiting') ? 'searching' : '';
+  const fits = reasonWordings.filter(({ phases }) => phases?.some((one) => one === phase) ?? true);
+  return fits.find(({ says }) => says.test(message))?.reason ?? '';
 }
 
 /**
@@ -58,7 +56,7 @@ function legacyReason({ phase, message }: AnsweredState): NodeState['reason'] {
  * @throws UserError only when Docker itself does not answer
  */
 export async function askState(docker: Docker, container: string, deadline = 30_000): Promise<NodeAnswer> {
-  const outcome = await onlyReading(async () => docker.exec(container, ['pgraft-node', 'state'], { deadline }));
+  const outcome = await runIn(docker, container, ofNode('state'), { deadline });
   if (!outcome.ok) return { asked: false, problem: outcome.problem };
   return readState(outcome.stdout);
 }

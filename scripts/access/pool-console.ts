@@ -3,6 +3,7 @@ import pg from 'pg';
 import { within } from '../lib/clock.js';
 import type { Docker } from './docker.js';
 import { logInInside } from './sql.js';
+import { ofPooler, runIn } from './image/client.js';
 
 export interface PoolLogin {
   readonly user: string;
@@ -30,9 +31,9 @@ export async function withConsole(
   work: (console: PoolConsole) => Promise<void>,
 ): Promise<'done' | 'no-pools' | 'no-console'> {
   const deadline = deadlines.command;
-  const { ok, stdout, problem, failure } = await docker.exec(container, ['pgraft-pooler', 'console'], { deadline });
-  if (failure === 'absent' || failure === 'stopped' || problem.includes('is not configured')) return 'no-pools';
-  if (problem.includes('unknown command')) return 'no-console';
+  const { ok, stdout, problem, failure, code } = await runIn(docker, container, ofPooler('console'), { deadline });
+  if (failure === 'absent' || failure === 'stopped' || code === 'not-configured') return 'no-pools';
+  if (code === 'unsupported') return 'no-console';
   if (!ok) throw new Error(problem);
   const logIn = async (login: PoolLogin) =>
     logInInside(

@@ -64,9 +64,9 @@ export async function readAccess(prefix: string, docker: Docker): Promise<Access
 
 async function ask(container: string, docker: Docker, end: AbortSignal): Promise<HeldAccess | string> {
   try {
-    const { ok, stdout, problem } = await readPart(docker, container, 'access', { deadline: deadlines.answer, end });
-    // a server of a version without rules does not know the command
-    if (!ok && !problem.includes("unknown command 'access'")) return `${container}: ${problem}`;
+    const options = { deadline: deadlines.answer, end };
+    const { ok, stdout, problem, code } = await readPart(docker, container, 'access', options);
+    if (!ok && code !== 'unsupported') return `${container}: ${problem}`;
     const text = stdout.replace(/^closed\n/, '');
     const json = /^policy=(.+)$/m.exec(text)?.[1];
     const stored = json === undefined ? undefined : storedSchema.parse(JSON.parse(json));

@@ -68,11 +68,10 @@ async function runningServers(prefix: string, docker: Docker): Promise<string[]>
 async function ask(server: string, docker: Docker, deadline: number): Promise<Answer> {
   try {
     const outcome = await readPart(docker, server, 'tls', { deadline });
-    const { ok, stdout, problem, failure } = outcome;
+    const { ok, stdout, problem, failure, code } = outcome;
     if (failure !== undefined || isUnanswered(outcome)) return { silent: `${server}: ${problem}` };
-    // a server of a version without TLS does not know the name
-    if (problem.includes("unknown secret 'tls'")) return 'none';
-    if (!ok) return problem.includes('damaged') ? 'damaged' : { silent: `${server}: ${problem}` };
+    if (code === 'unsupported') return 'none';
+    if (!ok) return code === 'tls-damaged' ? 'damaged' : { silent: `${server}: ${problem}` };
     if (stdout.trim() === '') return 'none';
     const state = readServerLines(stdout);
     return state === undefined ? 'damaged' : { state };

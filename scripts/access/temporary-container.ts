@@ -1,11 +1,16 @@
 /** A container that runs one command and is removed. Pure. */
+import type { TemporaryCommand } from './image/client.js';
 
-export interface TemporaryContainer {
+/** Without an entry point of its own, it runs that of the servers' image. */
+export type TemporaryContainer = Setup &
+  (
+    | { readonly entrypoint: string; readonly command: readonly string[] }
+    | { readonly entrypoint?: never; readonly command: TemporaryCommand }
+  );
+
+interface Setup {
   /** It must exist: our images are in no registry. */
   readonly image: string;
-  readonly command: readonly string[];
-  /** @default - that of the image */
-  readonly entrypoint?: string;
   /** @default - that of the image */
   readonly user?: string;
   /** A network's name, or `default` for the engine's own. @default none */

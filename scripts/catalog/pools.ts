@@ -5,6 +5,7 @@ import { answeringObjects } from '../access/docker.js';
 import type { Live } from '../access/open.js';
 import { withConsole, type PoolConsole } from '../access/pool-console.js';
 import { escapeIdentifier } from '../access/sql.js';
+import { ofPooler, runIn } from '../access/image/client.js';
 import { InterruptedError, messageOf } from '../lib/errors.js';
 import { found, waitUntil } from '../lib/wait.js';
 import type { Client } from './open-sessions.js';
@@ -142,8 +143,8 @@ export async function renewPools(
   const remembered = changed.filter(({ setting }) => rememberedSettings.includes(setting.toLowerCase()));
   const busy: string[] = [];
   const reconnect = async (container: string) => {
-    const { ok, problem } = await poolers.docker.exec(container, ['pgraft-pooler', 'reconnect'], { deadline: 45_000 });
-    if (problem.includes('is still open')) busy.push(container);
+    const { ok, problem, code } = await runIn(poolers.docker, container, ofPooler('reconnect'), { deadline: 45_000 });
+    if (code === 'transaction-open') busy.push(container);
     else if (!ok) throw new Error(problem);
   };
   const renew = async (one: PoolConsole, container: string) => {

@@ -11,6 +11,7 @@ import { maintain, maintainedSentence, type RunCommand } from '../operations/lea
 import { readExistingCluster } from '../access/read.js';
 import type { Live } from '../access/open.js';
 import { pickNode, type NodeView } from '../access/view.js';
+import { volumeDirectory } from '../access/image/paths.js';
 import { remainingServers } from '../operations/leader/maintain-plan.js';
 import { clustersBeside } from '../operations/machines/other-clusters.js';
 import { expectRebootable } from '../operations/machines/reboot.js';
@@ -50,7 +51,7 @@ It refuses if writes would stop. A leader switches over first. The command gets
 and no shell; give one where it is needed. Whatever the command does, and also after Ctrl-C, the server is started again; the exit
 status is the command's. Take the server out of your connection poolers before: this ends no session until the server stops.
 
-Example: ${commandName('maintain')} replica1 -- sh -c 'docker run --rm --volumes-from $MAINTAIN_CONTAINER alpine du -sh /var/lib/postgresql'
+Example: ${commandName('maintain')} replica1 -- sh -c 'docker run --rm --volumes-from $MAINTAIN_CONTAINER alpine du -sh ${volumeDirectory}'
 Patch day: ${commandName('maintain', '--all --reboot')} -- sh -c 'ssh $MAINTAIN_MACHINE "apt-get update && apt-get -y upgrade"'`,
   )
   .passThroughOptions();

@@ -8,8 +8,10 @@ import { projectDirectory } from '../lib/paths.js';
 import type { Docker } from '../access/docker.js';
 import { withLive } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
-import { asSuperuser, sessionOptions } from '../access/sql.js';
+import { sessionOptions } from '../access/sql.js';
 import { pickNode, pickPrimary } from '../access/view.js';
+import { runIn } from '../access/image/client.js';
+import { postgresCommands } from '../access/ask-server.js';
 
 export const command = openCommand('psql')
   .description('Open psql on a server, by default the one that accepts writes.')
@@ -33,10 +35,8 @@ export async function run(): Promise<number> {
 
 /** Server, database or role settings can block every login. Override them then, so that the user can fix them. */
 async function loginOptions(container: string, docker: Docker): Promise<string> {
-  const login = async (options: string) => {
-    const psql = ['env', `PGOPTIONS=${options}`, ...asSuperuser, '--command', 'select 1'];
-    return docker.exec(container, psql, { deadline: 10_000 });
-  };
+  const login = async (options: string) =>
+    runIn(docker, container, postgresCommands.logIn(options), { deadline: 10_000 });
   const usual = await login('');
   if (usual.ok || !(await login(sessionOptions)).ok) return '';
   console.error(`${container} refuses logins with its settings (${usual.problem}): this session has its own`);

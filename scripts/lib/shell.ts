@@ -42,6 +42,8 @@ export interface Outcome {
   readonly problem: string;
   /** It was stopped at its deadline, so the failure says nothing about what it was asked. @default false */
   readonly timedOut?: true;
+  /** It has said nothing, and its status is that of SIGKILL. @default false */
+  readonly isKilled?: true;
 }
 
 /** Milliseconds that zx's clock and its timer may differ by. */
@@ -58,7 +60,8 @@ export function outcomeOf(output: Ended, what: string, limit: number): Outcome {
   const error = serverMessage(output.stderr)
     .trim()
     .replace(/\s*\n\s*/g, '; ');
-  return { ok: false, stdout, problem: error === '' ? `${what} ended with status ${exitCode ?? 'unknown'}` : error };
+  const problem = error === '' ? `${what} ended with status ${exitCode ?? 'unknown'}` : error;
+  return { ok: false, stdout, problem, ...(error === '' && exitCode === 137 && { isKilled: true }) };
 }
 
 /** The output of a command that must not fail. @throws UserError with the cause and `fix` */

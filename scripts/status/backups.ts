@@ -6,6 +6,7 @@ import { queryJointly } from '../access/joint-query.js';
 import type { Sql } from '../access/sql.js';
 import { messageOf } from '../lib/errors.js';
 import type { Backup, Gap, Backups, BackupsView } from '../access/view-details.js';
+import { backupFailureFile, backupListFile, backupPlanFile, recordFile, storeFile } from '../access/image/paths.js';
 
 const seconds = z.number().transform((time) => time * 1000);
 
@@ -118,19 +119,19 @@ export function restorableRanges({
 
 /** SQL for the name of the archive in use; null if backups are off. */
 export const archiveNameSql = `substring(
-  pg_read_file('/var/lib/postgresql/cluster/backup.d/store.conf', true) from '(?n)^repo1-path=.*/(.+)$')`;
+  pg_read_file('${storeFile}', true) from '(?n)^repo1-path=.*/(.+)$')`;
 
 /** The names in the servers' record of archives (archive-record.ts) that meet a JSON path's filter. No key is sent. */
 const archivesWhere = (filter: string) => `(
   select string_agg(name #>> '{}', ' ')
-    from pg_read_file('/var/lib/postgresql/cluster/records/archives.json', true) file,
+    from pg_read_file('${recordFile('archives')}', true) file,
          jsonb_path_query(case when file is json then file::jsonb end, '$.value[*] ? (${filter}).name') name)`;
 
 const facts = `
-  select pg_read_file('/var/run/postgresql/pgraft-node.backups', true) as info,
-         pg_read_file('/var/run/postgresql/pgraft-node.backup', true) as failure,
-         pg_read_file('/var/lib/postgresql/cluster/backup.plan', true) as plan,
-         (pg_stat_file('/var/lib/postgresql/cluster/backup.d/store.conf', true)).size is not null as wanted,
+  select pg_read_file('${backupListFile}', true) as info,
+         pg_read_file('${backupFailureFile}', true) as failure,
+         pg_read_file('${backupPlanFile}', true) as plan,
+         (pg_stat_file('${storeFile}', true)).size is not null as wanted,
          to_regclass('public.pgraft_archive_gaps') is not null as has_gaps,
          to_regclass('public.pgraft_archives') is not null as has_record,
          ${archiveNameSql} as archive,

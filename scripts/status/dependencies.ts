@@ -1,9 +1,10 @@
 /** Reads which files and locales of the image the data depends on, and whether an image has them. */
 import { versionInSql } from '../../cluster/postgres-version.js';
-import { askFunction, withSession, type Answer } from '../access/ask-server.js';
+import { postgresCommands, askFunction, type Answer } from '../access/ask-server.js';
 import type { Docker } from '../access/docker.js';
 import type { ClusterView } from '../access/view.js';
-import { volumeDirectory } from '../access/image/paths.js';
+import { installed, volumeDirectory } from '../access/image/paths.js';
+import { runIn } from '../access/image/client.js';
 
 /** The first two are locales, the others files. `library` is one that belongs to no extension. */
 const kinds = ['database', 'collation', 'control', 'extension', 'library'] as const;
@@ -30,14 +31,14 @@ export function isLocale({ kind }: Dependency): boolean {
   return kind === 'database' || kind === 'collation';
 }
 
-const libraries = `format('/usr/lib/postgresql/%s/lib', ${versionInSql})`;
+const libraries = `format('${installed.programs}/%s/lib', ${versionInSql})`;
 
 /** Turns rows of (kind, name, user, extension) into lines. Files in the volume, and locales of every image, are left out. */
 const asLines = (rows: string) => String.raw`
   select distinct concat_ws(E'\t', kind, translate(target, E'\t\n', '  '), translate(used_by, E'\t\n', '  '), extension)
     from (${rows}) used (kind, name, used_by, extension), lateral (select case
       when kind in ('database', 'collation') then case when name !~* '^(C|POSIX|(C|en_US)\.utf-?8)$' then name end
-      when kind = 'control' then format('/usr/share/postgresql/%s/extension/%s.control', ${versionInSql}, name)
+      when kind = 'control' then format('${installed.shared}/%s/extension/%s.control', ${versionInSql}, name)
       when name like '${volumeDirectory}/%' then null
       -- 18 looks for an extension's library along the path, even if it names $libdir
       when kind = 'extension' and name ~ '^\$libdir/[^/]+$' and ${versionInSql} >= 18 and current_setting('dynamic_library_path') <> '$libdir' then null
@@ -112,8 +113,8 @@ export async function readDependencies(
 ): Promise<Answer<Dependencies>> {
   // -2 marks a database whose DROP was interrupted
   const names = `select datname from pg_database where datallowconn and datconnlimit <> -2 order by oid limit ${databases ?? 'all'}`;
-  const command = [...withSession, 'bash', '-c', readScript, 'bash', ofCluster, names, ofDatabase];
-  const { ok, stdout, problem, timedOut } = await docker.exec(container, command, { deadline });
+  const command = postgresCommands.asking(readScript, 'bash', ofCluster, names, ofDatabase);
+  const { ok, stdout, problem, timedOut } = await runIn(docker, container, command, { deadline });
   if (ok) return { ok, value: parseDependencies(stdout) };
   return { ok, down: false, problem: timedOut === true ? `it did not answer in ${deadline / 1000} s` : problem };
 }

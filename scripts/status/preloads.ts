@@ -5,8 +5,10 @@
 import * as z from 'zod';
 import type { Docker } from '../access/docker.js';
 import { isUnanswered } from '../access/docker-errors.js';
-import { asSuperuser, sessionOptions, type OnUnknown, type Sql } from '../access/sql.js';
+import { sessionOptions, type OnUnknown, type Sql } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';
+import { runIn } from '../access/image/client.js';
+import { postgresCommands } from '../access/ask-server.js';
 import { messageOf } from '../lib/errors.js';
 
 /** ALTER ROLE ALL overrides the configuration files. pg_settings would show the override of our session. */
@@ -35,8 +37,8 @@ export async function readPreloadProblems(
       const set = defaults.parse(await sql.query(endpoint, query, { deadline })).filter(({ value }) => value !== '');
       if (set.length === 0) return [];
       const options = set.map(({ name, value }) => `-c ${name}=${value.replaceAll(/[\s\\]/g, '\\$&')}`);
-      const login = ['env', `PGOPTIONS=${sessionOptions} ${options.join(' ')}`, ...asSuperuser, '--command', 'select'];
-      const outcome = await docker.exec(container, login, { deadline: loginDeadline });
+      const login = postgresCommands.logIn(`${sessionOptions} ${options.join(' ')}`);
+      const outcome = await runIn(docker, container, login, { deadline: loginDeadline });
       const { ok, problem } = outcome;
       if (isUnanswered(outcome)) throw new Error(problem);
       const settings = set.map(({ name, value }) => `${name} = '${value}'`).join(' and ');

@@ -1,6 +1,7 @@
 /** Reads backlogs that can eventually stop a server or slow a failover: WAL, slots, transactions and replay. */
 import { readEach, type OnUnknown, type ServerEndpoint, type Sql } from '../access/sql.js';
 import { pressure, type Pressure } from '../access/view-details.js';
+import { gaugesFile, roomFile } from '../access/image/paths.js';
 
 const query = `
   with here as (
@@ -12,7 +13,7 @@ const query = `
       from pg_replication_slots, here where (restart_lsn is not null or wal_status = 'lost') and not temporary
   ), gauges as (
     -- images/server/node/gauges.sh
-    select string_to_array(rtrim(pg_read_file('/dev/shm/pgraft-node.gauges', true), e'\\n'), ' ')::bigint[] as gauge
+    select string_to_array(rtrim(pg_read_file('${gaugesFile}', true), e'\\n'), ' ')::bigint[] as gauge
   ), sessions as (
     select * from pg_stat_activity
      where backend_type = 'client backend' and usesysid is not null and pid <> pg_backend_pid() and xact_start is not null
@@ -59,7 +60,7 @@ const query = `
   ) as volume, (
     -- images/server/node/clone-room.sh
     select json_build_object('neededBytes', room[1], 'dataBytes', room[2])
-      from string_to_array(rtrim(pg_read_file('/dev/shm/pgraft-node.room', true), e'\\n'), ' ') room where room is not null
+      from string_to_array(rtrim(pg_read_file('${roomFile}', true), e'\\n'), ' ') room where room is not null
   ) as clone, (
     select gauge[5]::int from gauges, pg_settings
      where name = 'shared_buffers' and sourcefile like '%/sized-buffers.conf' and gauge[5] * 1024 * 1024 >= 2 * pg_size_bytes(current_setting(name))

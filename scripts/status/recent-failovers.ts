@@ -8,6 +8,9 @@ import type { OnUnknown, Sql } from '../access/sql.js';
 import { findNode, leaderOf, type ClusterView } from '../access/view.js';
 import { messageOf } from '../lib/errors.js';
 import type { Failover } from '../access/view-details.js';
+import { runIn } from '../access/image/client.js';
+import { snippets } from '../access/image/snippets.js';
+import { crashesFile } from '../access/image/paths.js';
 
 const event = z.object({ type: z.string(), node: z.number(), term: z.number(), at: z.number(), detail: z.string() });
 type ClusterEvent = z.infer<typeof event>;
@@ -22,7 +25,6 @@ interface Crash {
 const eventsQuery = `
   select event_type as type, node_id as node, term::float, extract(epoch from event_timestamp)::float * 1000 as at, detail
     from pgraft_get_events()`;
-const crashesPath = '/var/run/postgresql/pgraft-node.crashes';
 
 const day = 86_400_000;
 /** Fewer failovers in a day are not worth a remark. */
@@ -98,7 +100,7 @@ async function readCrashes(
 ): Promise<Crash[]> {
   const node = findNode(view, id);
   if (node?.docker.status !== 'running') return [];
-  const { stdout } = await docker.exec(node.container, ['cat', crashesPath], { deadline });
+  const { stdout } = await runIn(docker, node.container, snippets.file(crashesFile), { deadline });
   return [...stdout.matchAll(/^(\d+) (\d+) (\S+) ?(.*)$/gm)].map(([, started, ended, status, error = '']) => {
     // without the process id, equal causes can be counted
     const why = error === '' ? `status ${status}` : error.replace(/ \(PID \d+\)/, '');

@@ -10,6 +10,8 @@ import type { Engines } from '../access/engines.js';
 import { dockerFor } from './machine-advice.js';
 import type { ExporterView, PoolerView } from '../access/view-details.js';
 import { dockerAt } from '../access/docker-errors.js';
+import { runIn } from '../access/image/client.js';
+import { snippets } from '../access/image/snippets.js';
 
 /** Milliseconds. The exporter adds up the sizes of all databases. */
 const scrapeDeadline = 5_000;
@@ -76,10 +78,8 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
   return viewOf(now.to, problemOf(atPool), problemOf(atSession));
 }
 
-/** One docker exec, which is what takes the time. The poolers of all versions have the password in this file. */
 export async function readPoolerState(docker: Docker, container: string, deadline: number) {
-  const command = ['sh', '-c', 'pgraft-pooler state && cat /var/lib/pgraft-pooler/pgpass'];
-  const { ok, problem, stdout } = await docker.exec(container, command, { deadline });
+  const { ok, problem, stdout } = await runIn(docker, container, snippets.poolerStateAndPassword, { deadline });
   const to = /^target=(.+)$/m.exec(stdout)?.[1]?.split(' ') ?? [];
   return {
     to,

@@ -1,13 +1,12 @@
 /** Keeps the progress of a verification on the primary's volume. It counts for one term, so no other server needs it. */
 import type { Docker } from '../access/docker.js';
+import { verificationProgressFile as path } from '../access/image/paths.js';
 import type { Sql } from '../access/sql.js';
 import { writeOnVolume } from '../access/verification-record.js';
 import { deadlineFor } from './inspection.js';
 import { progressSchema, type Progress } from './progress.js';
 import type { Server } from './replay.js';
 import { orUndefined } from '../lib/errors.js';
-
-const path = '/var/lib/postgresql/cluster/verification-progress.json';
 
 /** @returns undefined if there is none */
 export async function readProgress(sql: Sql, { endpoint }: Server): Promise<Progress | 'unreadable' | undefined> {

@@ -1,8 +1,9 @@
 /** Reads every record of the WAL that each server retains, with pg_walinspect, which follows the timelines. */
-import { versionInShell } from '../../cluster/postgres-version.js';
 import * as z from 'zod';
 import { lsnOf, positionOf } from '../lib/lsn.js';
 import type { Docker } from '../access/docker.js';
+import { runIn } from '../access/image/client.js';
+import { snippets } from '../access/image/snippets.js';
 import { rangesOf, type Range } from './blocks.js';
 import { Damage, deadlineFor, type Inspection } from './inspection.js';
 import { extension, withInstalled } from './installation.js';
@@ -10,7 +11,6 @@ import type { Server } from './replay.js';
 import { historyOf, retainedOf } from './segments.js';
 
 const statementBytes = 64 * 1024 ** 2;
-const walDirectory = `/var/lib/postgresql/${versionInShell}/main/pg_wal`;
 const subject = { check: 'wal' } as const;
 
 const historySql = `
@@ -83,8 +83,7 @@ function walRanges(from: number, end: number): Range[] {
 
 /** PostgreSQL recycles each name by itself, so two segments that share a file overwrite each other. */
 async function expectNoLinks(docker: Docker, { container }: Server): Promise<void> {
-  const command = ['sh', '-c', `find ${walDirectory} -ignore_readdir_race -maxdepth 1 -type f -links +1 -printf '%f '`];
-  const { ok, stdout, problem } = await docker.exec(container, command, { deadline: deadlineFor() });
+  const { ok, stdout, problem } = await runIn(docker, container, snippets.linkedWal, { deadline: deadlineFor() });
   if (!ok) throw new Error(problem);
   if (stdout !== '') throw new Damage(`WAL segments share a file and overwrite each other: ${stdout.trim()}`);
 }

@@ -12,6 +12,24 @@ export const versionFile = `${clusterDirectory}/version`;
 /** It is there while the cluster is protected, which lets any checkout notice that holders are gone. */
 export const protectionMarker = `${clusterDirectory}/protected`;
 
+export const settingsFile = `${clusterDirectory}/settings.conf`;
+export const backupPlanFile = `${clusterDirectory}/backup.plan`;
+export const storeFile = `${clusterDirectory}/backup.d/store.conf`;
+export const verificationProgressFile = `${clusterDirectory}/verification-progress.json`;
+/** It exists from the request until the old data can no longer start (images/server/node/reinit.sh). */
+export const reinitRequest = `${clusterDirectory}/copy_anew`;
+
+export const backupListFile = '/var/run/postgresql/pgraft-node.backups';
+export const backupFailureFile = '/var/run/postgresql/pgraft-node.backup';
+export const crashesFile = '/var/run/postgresql/pgraft-node.crashes';
+export const gaugesFile = '/dev/shm/pgraft-node.gauges';
+export const roomFile = '/dev/shm/pgraft-node.room';
+/** Of `pgraft-node serve-restored`. */
+export const restoredSocket = '/var/run/postgresql/restore';
+
+/** Each has a directory for every major version of PostgreSQL. */
+export const installed = { programs: '/usr/lib/postgresql', shared: '/usr/share/postgresql' };
+
 export const recordsDirectory = `${clusterDirectory}/records`;
 
 export function recordFile(name: string): string {

@@ -5,13 +5,14 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
-import { isShared, onlyReading, shared } from '../../lib/one-reading.js';
+import { isShared, shared } from '../../lib/one-reading.js';
 import { outcomeOf } from '../../lib/shell.js';
 import { failureOf, type DockerOutcome } from '../docker-errors.js';
 import type { Docker } from '../docker.js';
 import { secretsCommand } from '../held-secrets.js';
 import type { RunOptions } from '../transport.js';
 import { protectionMarker, recordsDirectory, versionFile, volumeDirectory } from './paths.js';
+import { answerOf, runIn, type ImageAnswer } from './client.js';
 
 /**
  * The conditions under which a server keeps out of its Raft group: follow.sh, demotion.sh and upgrade.sh of
@@ -59,14 +60,14 @@ export type Part = keyof typeof partCommands;
 
 export const together: readonly Part[] = (Object.keys(partCommands) as Part[]).filter((part) => part !== 'secrets');
 
-/** As `docker.exec()` of that part's command. */
+/** As runIn() of that part's command. */
 export async function readPart(
   docker: Docker,
   container: string,
   part: Part,
   options: Pick<RunOptions, 'deadline' | 'end'>,
-): Promise<DockerOutcome> {
-  const alone = async () => onlyReading(async () => docker.exec(container, partCommands[part], options));
+): Promise<ImageAnswer> {
+  const alone = async () => runIn(docker, container, { words: partCommands[part], onlyReads: true }, options);
   if (!isShared()) return alone();
   // a signal of its own, because Node warns of many listeners on one
   const end = AbortSignal.any(options.end === undefined ? [] : [options.end]);
@@ -75,9 +76,9 @@ export async function readPart(
   // `end` does not stop the command of another caller
   const ended = once(end, 'abort').then(() => givenUp);
   const whole = await Promise.race([shared('servers', container, ask, ({ ok }) => ok), ended]);
-  if (!whole.ok) return { ...whole, stdout: '' };
+  if (!whole.ok) return answerOf({ ...whole, stdout: '' });
   const own = partOf(whole.stdout, part === 'secrets' ? 'secretsAndVerifiers' : part);
-  return part === 'secretsAndVerifiers' && /^roles $/m.test(own.stdout) ? alone() : own;
+  return part === 'secretsAndVerifiers' && /^roles $/m.test(own.stdout) ? alone() : answerOf(own);
 }
 
 const givenUp: DockerOutcome = { ok: false, stdout: '', problem: 'it was not waited for', failure: 'unanswered' };

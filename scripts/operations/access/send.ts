@@ -4,8 +4,8 @@ import { poolersRefuse, type AccessPolicy } from '../../../cluster/access.js';
 import type { Ranges } from '../../../cluster/address-ranges.js';
 import { inertJson } from '../../../cluster/catalog.js';
 import type { Docker } from '../../access/docker.js';
-import type { DockerOutcome } from '../../access/docker-errors.js';
 import type { StoredAccess } from '../../access/server-access.js';
+import { ofNode, ofPooler, runIn, type ImageAnswer } from '../../access/image/client.js';
 import { UserError } from '../../lib/errors.js';
 import { runNodeCommand } from '../shared/node-commands.js';
 import { serverRules, type PoolerOrigin } from './server-rules.js';
@@ -40,7 +40,7 @@ function textOf(lines: readonly string[]): string {
 /** @returns for each server that did not take them, its name and the cause */
 export async function sendToServers(servers: readonly string[], input: string, docker: Docker): Promise<string[]> {
   const send = async (server: string) =>
-    problemsOf(server, await docker.exec(server, ['pgraft-node', 'access', 'set'], { input, deadline }));
+    problemsOf(server, await runIn(docker, server, ofNode('access', 'set'), { input, deadline }));
   return (await Promise.all(servers.map(send))).flat();
 }
 
@@ -54,15 +54,15 @@ export async function sendToPoolers(
   { docker, mayBeReplaced }: { readonly docker: Docker; readonly mayBeReplaced: boolean },
 ): Promise<string[]> {
   const send = async (pooler: string) => {
-    const outcome = await docker.exec(pooler, ['pgraft-pooler', 'access'], { input, deadline });
-    const isReplaced = outcome.failure !== undefined || outcome.problem.includes("unknown command 'access'");
+    const outcome = await runIn(docker, pooler, ofPooler('access'), { input, deadline });
+    const isReplaced = outcome.failure !== undefined || outcome.code === 'unsupported';
     return mayBeReplaced && isReplaced ? [] : problemsOf(pooler, outcome);
   };
   return (await Promise.all(poolers.map(send))).flat();
 }
 
-function problemsOf(container: string, { ok, problem }: DockerOutcome): string[] {
-  return ok ? [] : [`${container}: ${problem.replace(/^pgraft-\w+: /, '')}`];
+function problemsOf(container: string, { ok, cause }: ImageAnswer): string[] {
+  return ok ? [] : [`${container}: ${cause}`];
 }
 
 /** @throws UserError if there is one */

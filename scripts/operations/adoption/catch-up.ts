@@ -46,7 +46,7 @@ export async function catchUpForDeploy(
   } catch (error) {
     // a state that has every object still works, and this deploy may be what brings the servers back
     if (!isRefusal(error)) throw error;
-    if ((await findUnmanaged(prefix, tools.docker)).length > 0) throw new UserError(notRebuilt(prefix, error));
+    if ((await findUnmanaged(prefix, tools.docker)).length > 0) throw new NotRebuiltError(notRebuilt(prefix, error));
     tools.report.note(`warning: ${notRebuilt(prefix, error)}`);
     return { settings, isLast: false, isNewHere };
   }
@@ -134,7 +134,9 @@ async function orWarning(settings: ClusterSettings, { report }: Tools, work: () 
   }
 }
 
-function notRebuilt(prefix: string, { message }: UserError): string {
+class NotRebuiltError extends UserError {}
+
+function notRebuilt(prefix: string, error: UserError): string {
   const lead = `the Terraform state here is missing or older than cluster ${prefix}, and cannot be rebuilt: `;
-  return message.startsWith(lead) ? message : `${lead}${message}`;
+  return error instanceof NotRebuiltError ? error.message : `${lead}${error.message}`;
 }

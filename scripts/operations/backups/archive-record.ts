@@ -50,7 +50,7 @@ export async function askArchives({ prefix, docker, containers }: Servers): Prom
   );
   return {
     used: answers.flatMap(({ ok, stdout }) => (ok ? (archiveOf(stdout) ?? []) : [])),
-    isOff: answers.length > 0 && answers.every(({ problem }) => problem.includes('has no backup settings')),
+    isOff: answers.length > 0 && answers.every(({ code }) => code === 'no-backups'),
     silent: answers.flatMap((answer, index) => (isUnanswered(answer) ? (asked[index] ?? []) : [])),
   };
 }

@@ -23,6 +23,7 @@ import type { Report } from '../../lib/report.js';
 import { answeringObjects, type Docker } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
+import { ofNode, runIn } from '../../access/image/client.js';
 import { changeArchives, pullArchives } from './archive-record.js';
 import { sealArchives } from './seal-archives.js';
 import type { Tools } from '../shared/tools.js';
@@ -135,11 +136,8 @@ export async function tryNewS3Keys(
     next.s3?.metadataService === undefined ? 'those of the environment or .env' : "those of the machine's role";
   const input = archiveLines(next).join('\n');
   for (const container of containers) {
-    const { ok, problem } = await docker.exec(container, ['pgraft-node', 'try-backups'], { input, deadline });
-    if (!ok)
-      throw new UserError(
-        `the servers keep their S3 keys, because ${tried} failed on ${container}: ${problem.replace(/^.*pgraft-node: /, '')}`,
-      );
+    const { ok, cause } = await runIn(docker, container, ofNode('try-backups'), { input, deadline });
+    if (!ok) throw new UserError(`the servers keep their S3 keys, because ${tried} failed on ${container}: ${cause}`);
   }
 }
 
@@ -150,18 +148,10 @@ export async function sendBackupLines(
   docker: Docker,
 ): Promise<void> {
   const input = lines.map((line) => `${line}\n`).join('');
-  const outcomes = await Promise.all(
-    containers.map(async (container) => ({
-      container,
-      outcome: await docker.exec(container, ['pgraft-node', 'backup-settings'], { input, deadline }),
-    })),
-  );
-  const failed = outcomes.find(({ outcome }) => !outcome.ok);
-  if (failed === undefined) return;
-  const { container, outcome } = failed;
-  throw new UserError(
-    `${container}: ${outcome.problem.replace(/^.*pgraft-node: /, '')}; correct backup, then deploy again`,
-  );
+  const send = async (container: string) => runIn(docker, container, ofNode('backup-settings'), { input, deadline });
+  const answers = await Promise.all(containers.map(async (container) => ({ container, ...(await send(container)) })));
+  const failed = answers.find(({ ok }) => !ok);
+  if (failed) throw new UserError(`${failed.container}: ${failed.cause}; correct backup, then deploy again`);
 }
 
 /**

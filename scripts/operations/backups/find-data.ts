@@ -31,7 +31,7 @@ export async function findData(
     const own = running.find(({ node }) => node === id);
     const answer = own && (await askState(docker, own.container, deadline));
     if (answer?.asked === true) return answer;
-    const reader = { image: server.image, command: ['state'], volumes: [`${volume}:${volumeDirectory}:ro`] };
+    const reader = { image: server.image, command: ['state'] as const, volumes: [`${volume}:${volumeDirectory}:ro`] };
     const { ok, stdout, problem } = await docker.engineOf(volume).runContainer(reader, { deadline });
     return ok ? readState(stdout) : { asked: false, problem };
   };

@@ -4,7 +4,6 @@ import { commandName } from '../../../base/commands.mjs';
 import { noCancellation, orInterrupted, stoppableClock, unlessAborted } from '../../lib/cancellation.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import type { Outcome } from '../../lib/shell.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { damageSentence, faultProblems, momentText, underWayText } from '../../status/backup-lines.js';
 import { openGap, readBackups, readInfo } from '../../status/backups.js';
@@ -13,11 +12,10 @@ import { sizeText } from '../../status/format.js';
 import { withLive, type Live } from '../../access/open.js';
 import { readCluster, readExistingCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
+import { ofNode, runIn, type ImageAnswer } from '../../access/image/client.js';
 
 const deadlines = { backup: 86_400_000, list: 60_000, query: 5_000, stored: 120_000, teardown: 30_000 };
 const pollInterval = 1_000;
-/** As store_problem in images/server/node/backups.sh says it. */
-const anotherRuns = 'another one is being made';
 
 export interface MakeBackupOptions {
   /** Forces a full backup. @default - pgBackRest's choice */
@@ -37,7 +35,7 @@ export async function makeBackup(
     const until = live.clock.now() + deadlines.backup;
     let outcome = await tryBackup(live, container, options);
     // the running one began before this was asked for, so it is no substitute
-    while (outcome.problem.includes(anotherRuns) && live.clock.now() < until) {
+    while (outcome.code === 'backup-running' && live.clock.now() < until) {
       await awaitRunningBackup(live, container, options);
       outcome = await tryBackup(live, container, options);
     }
@@ -55,11 +53,10 @@ interface Attempt {
   readonly end: AbortSignal;
 }
 
-async function tryBackup(live: Live, container: string, { full, progress, end }: Attempt): Promise<Outcome> {
+async function tryBackup(live: Live, container: string, { full, progress, end }: Attempt): Promise<ImageAnswer> {
   const { docker, clock } = live;
   const begun = clock.now();
-  const command = ['pgraft-node', 'backup', ...(full ? ['full'] : [])];
-  const making = docker.exec(container, command, { deadline: deadlines.backup });
+  const making = runIn(docker, container, ofNode('backup', ...(full ? ['full'] : [])), { deadline: deadlines.backup });
   const reportProgress = async () => {
     const { underWay } = await readBackupsOf(live, container);
     if (underWay !== undefined && underWay.copied > 0) progress(progressText(underWay, clock.now() - begun));
@@ -93,7 +90,7 @@ async function awaitRunningBackup(live: Live, container: string, { progress, end
 export async function verifyArchive(live: Live, { report, end }: Required<Omit<MakeBackupOptions, 'full'>>) {
   const container = await backupServer(live);
   await report.step(`${container} reads all backups and WAL`, async () => {
-    const reading = live.docker.exec(container, ['pgraft-node', 'verify-archive'], { deadline: deadlines.backup });
+    const reading = runIn(live.docker, container, ofNode('verify-archive'), { deadline: deadlines.backup });
     await unlessAborted(end, reading);
     const outcome = await reading;
     if (!outcome.ok) throw failureOf(container, outcome, 'verification of the archive');
@@ -101,14 +98,15 @@ export async function verifyArchive(live: Live, { report, end }: Required<Omit<M
 }
 
 /** The processes of a container that ends get SIGKILL, and have no time to say anything. */
-function failureOf(container: string, { problem }: Outcome, work: string): UserError {
-  if (problem.endsWith('ended with status 137')) {
+function failureOf(container: string, { cause, code, isKilled }: ImageAnswer, work: string): UserError {
+  if (isKilled) {
     return new UserError(
       `${container} was stopped or killed during the ${work}. The archive is not harmed; run this again when ${commandName('status')} shows a primary`,
     );
   }
-  if (problem.includes('unknown command')) return new UserError(`${container} has an older image; deploy first`);
-  return new UserError(`${container}: ${problem.replace(/^.*pgraft-node: /, '')}`);
+  return new UserError(
+    code === 'unsupported' ? `${container} has an older image; deploy first` : `${container}: ${cause}`,
+  );
 }
 
 /** Repeats `meanwhile` until `work` settles. */
@@ -132,8 +130,8 @@ export async function backupServer(live: Live): Promise<string> {
 
 /** @throws UserError when the cluster has no backups, or the store does not answer */
 export async function readBackupsOf({ docker }: Live, container: string) {
-  const outcome = await docker.exec(container, ['pgraft-node', 'backups'], { deadline: deadlines.list });
-  if (!outcome.ok) throw new UserError(outcome.problem.replace(/^.*pgraft-node: /, ''));
+  const outcome = await runIn(docker, container, ofNode('backups'), { deadline: deadlines.list });
+  if (!outcome.ok) throw new UserError(outcome.cause);
   return readInfo(outcome.stdout);
 }
 

@@ -7,6 +7,8 @@ import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { rehearsalNote } from '../../status/backups.js';
 import type { Live } from '../../access/open.js';
+import { ofNode, runIn } from '../../access/image/client.js';
+import { snippets } from '../../access/image/snippets.js';
 import { expectSameVersion } from '../shared/version-change.js';
 import { archiveNow, backupServer, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
@@ -51,12 +53,8 @@ export async function rehearse(
     throw error;
   });
   const took = Math.round(performance.now() - begun);
-  const note = `--annotation=${rehearsalNote}=${Date.now()}/${took}`;
-  const noted = await live.docker.exec(
-    container,
-    ['pgbackrest', '--stanza=pgraft', `--set=${newest.name}`, note, 'annotate'],
-    { deadline },
-  );
+  const note = snippets.annotateBackup(newest.name, `${rehearsalNote}=${Date.now()}/${took}`);
+  const noted = await runIn(live.docker, container, note, { deadline });
   if (!noted.ok) throw new UserError(`the backup can be restored, but that could not be noted: ${noted.problem}`);
   await recordRehearsal(live, newest.name, { problem: '', report });
   return { ...restored, backup: newest.name, took };
@@ -69,10 +67,10 @@ async function recordRehearsal(
   { problem: input, report }: { readonly problem: string; readonly report: Report },
 ): Promise<void> {
   try {
-    const command = ['pgraft-node', 'rehearsed', backup];
-    const { ok, problem } = await live.docker.exec(await backupServer(live), command, { input, deadline });
+    const container = await backupServer(live);
+    const { ok, problem, code } = await runIn(live.docker, container, ofNode('rehearsed', backup), { input, deadline });
     // an older image has no failure on record
-    if (!ok && (input !== '' || !problem.includes('unknown command'))) throw new UserError(problem);
+    if (!ok && (input !== '' || code !== 'unsupported')) throw new UserError(problem);
   } catch (error) {
     report.note(`warning: ${commandName('status')} will not show this result: ${messageOf(error)}`);
   }

@@ -9,8 +9,10 @@ import { recoveryTargetLine, type RecoveryTarget } from './recovery-target.js';
 import type { Report } from '../../lib/report.js';
 import { readInfoAndVersion } from '../../status/backups.js';
 import type { Backups } from '../../access/view-details.js';
-import { openDocker } from '../../access/docker.js';
+import { noCancellation } from '../../lib/cancellation.js';
+import { openDocker, type Docker } from '../../access/docker.js';
 import { answeringEngines } from '../../access/engines.js';
+import { volumeDirectory } from '../../access/image/paths.js';
 import { sizeText } from '../../status/format.js';
 import { archiveLines, wayToStore } from './backup-settings.js';
 
@@ -68,9 +70,9 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
   const { engine, network, volumes } = await wayToStore(archive, { prefix, docker, access: 'ro' });
   const container = {
     image: server.image,
-    command: ['restore'],
+    command: ['restore'] as const,
     network,
-    volumes: volume === undefined ? volumes : [...volumes, `${volume}:/var/lib/postgresql`],
+    volumes: volume === undefined ? volumes : [...volumes, `${volume}:${volumeDirectory}`],
     labels: volume === undefined ? [] : [`${restoringLabel}=${volume}`],
     environment,
   };
@@ -131,18 +133,23 @@ export async function listArchive(options: ListOptions): Promise<Backups & { rea
 
 /** The JSON of `pgbackrest info`. @throws UserError when the archive cannot be read; InterruptedError */
 export async function askArchiveInfo({ archive, prefix, server, end }: ListOptions): Promise<string> {
-  const output: string[] = [];
   const docker = await answeringEngines(openDocker());
+  return (await askStore('list-archive', archive, { prefix, server, end }, docker)).join('\n');
+}
+
+/** The lines that a command of pgraft-node prints about the store of `archive`. @throws UserError; InterruptedError */
+export async function askStore(
+  command: 'list-archive' | 'list-passwords',
+  archive: Archive,
+  { prefix, server, end = noCancellation.end }: Pick<ListOptions, 'prefix' | 'server'> & { readonly end?: AbortSignal },
+  docker: Docker,
+): Promise<string[]> {
+  const lines: string[] = [];
   const { engine, ...store } = await wayToStore(archive, { prefix, docker, access: 'ro' });
-  await engine.followContainer(
-    { ...store, image: server.image, command: ['list-archive'] },
-    {
-      input: archiveLines(archive).join('\n'),
-      onLine: (line) => output.push(line),
-      end,
-    },
-  );
-  return output.join('\n');
+  const input = archiveLines(archive).join('\n');
+  const reader = { ...store, image: server.image, command: [command] as const };
+  await engine.followContainer(reader, { input, onLine: (line) => lines.push(line), end });
+  return lines.filter((line) => line !== '');
 }
 
 export function restoredText({ bytes, lastCommit, slots }: RestoredData): string {

@@ -13,8 +13,8 @@ import type { Secrets } from '../../state/secrets.js';
 import type { Docker } from '../../access/docker.js';
 import { firstServerId } from '../../access/engines.js';
 import { changeArchives, pullArchives } from './archive-record.js';
-import { restoreData, restoredText } from './restore-data.js';
-import { askStore, sourceText, staleWarning, type RestoreSource } from './restore-source.js';
+import { askStore, restoreData, restoredText } from './restore-data.js';
+import { sourceText, staleWarning, type RestoreSource } from './restore-source.js';
 import { keepFormerPasswords, keepPasswords } from './stored-passwords.js';
 
 /** @returns `secrets` with the passwords of the restored data @throws UserError; InterruptedError */

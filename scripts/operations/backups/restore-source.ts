@@ -4,14 +4,13 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { givePrivateKey, readPrivateKeys } from '../../state/age-keys.js';
-import { archivesPath, readArchives, type Archive } from '../../state/archives.js';
+import { archivesPath, readArchives } from '../../state/archives.js';
 import { noCancellation } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
 import { parseRecoveryTarget, parseRestorePoint, recoveryTargetText, type RecoveryTarget } from './recovery-target.js';
 import { nestedReport } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
 import type { Docker } from '../../access/docker.js';
-import { archiveLines, wayToStore } from './backup-settings.js';
 import { listArchive } from './restore-data.js';
 import { expectNoDrops } from './restore-drops.js';
 import { expectRestorable } from './restore.js';
@@ -68,26 +67,6 @@ export async function findSource(
       `archive ${archive.name} does not reach back to ${momentText(moment.at)}; the earliest time is ${momentText(earliest)}`,
     );
   return { archive, lastSegment, moment, allowPartial };
-}
-
-/** The lines that a command of pgraft-node prints about the store of `archive`. @throws UserError */
-export async function askStore(
-  command: 'list-passwords',
-  archive: Archive,
-  { prefix, server }: Pick<HookCluster, 'prefix' | 'server'>,
-  docker: Docker,
-): Promise<string[]> {
-  const lines: string[] = [];
-  const { engine, ...store } = await wayToStore(archive, { prefix, docker, access: 'ro' });
-  await engine.followContainer(
-    { ...store, image: server.image, command: [command] },
-    {
-      input: archiveLines(archive).join('\n'),
-      onLine: (line) => lines.push(line),
-      end: noCancellation.end,
-    },
-  );
-  return lines.filter((line) => line !== '');
 }
 
 /** A time or an archive that stayed in the code after an earlier restore leaves out all that was written since. */

@@ -1,12 +1,11 @@
-/**
- * The files beside the archives in a backup store: sealed keys, which archive continues which, demotions and upgrades.
- * The scripts use the functions of pgraft-node, and get the store's keys by standard input.
- */
+/** The files beside the archives in a backup store: sealed keys, which archive continues which, demotions and upgrades. */
 import type { Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import { lineageFile, type LineArchive } from '../../state/lineage.js';
 import { openDocker, type Docker } from '../../access/docker.js';
 import { answeringEngines } from '../../access/engines.js';
+import { runIn, type Command } from '../../access/image/client.js';
+import { storeScripts } from '../../access/image/store-scripts.js';
 import { archiveLines, wayToStore } from './backup-settings.js';
 import type { LocateOptions } from './locate-archive.js';
 
@@ -35,68 +34,6 @@ export interface StoreContent {
 export type ReadStore = (store: Store) => Promise<StoreContent>;
 
 const deadline = 120_000;
-/** An idle cluster's last segments may have only the checkpoints of its backups. */
-const searchedSegments = 100;
-
-const opening = String.raw`
-  source /usr/local/bin/pgraft-node
-  work="$(mktemp -d)"
-  trap 'rm -r "$work"' EXIT
-  read_store
-  mkdir "$work/store"
-  write_store "$work/store/store.conf" "$work/certificate"
-  in_store() {
-    pgbackrest --config-include-path="$work/store" --log-level-stderr=warn "$@" 2>"$work/error" ||
-      fail "the backup store cannot be used: $(store_problem "$(cat "$work/error")")"
-  }
-  # segments <path of an archive's WAL> <number>: the newest first
-  segments() {
-    local id directory files found=''
-    id="$(in_store repo-ls --filter='^[0-9]+-[0-9]+$' "$1" | sort -V | tail -n 1)" || exit
-    [[ -n "$id" ]] || return 0
-    files="$(in_store repo-ls --sort=desc --filter='^[0-9A-F]{16}$' "$1/$id")" || exit
-    for directory in $files; do
-      found+="$(in_store repo-ls --sort=desc --filter='^[0-9A-F]{24}-[0-9a-f]{40}\.lz4$' "$1/$id/$directory" | sed "s|^|$1/$id/$directory/|") " || exit
-      (($(wc -w <<<"$found") < $2)) || break
-    done
-    printf '%s\n' $found | sed -n "1,$2p"
-  }`;
-
-// a store that lacks the archive in use may be the mount point of a disk that is missing
-const putting = `
-  if grep -qs "^repo1-path=.*/$1$" "$store_file"; then
-    names="$(in_store repo-ls)"
-    grep -qxF "$1" <<<"$names" || fail "the backup store does not have archive $1"
-  fi
-  for line in "\${others[@]}"; do
-    file="\${line#file }"
-    base64 -d <<<"\${file#*=}" | in_store repo-put "\${file%%=*}"
-  done`;
-
-const listing = String.raw`
-  expect_store "$work/store"
-  names="$(in_store repo-ls --filter="^$1-[0-9]{8}-[0-9]{6}(\.json|\.demoted|\.upgraded|\.[0-9a-f]+\.age)?$")"
-  for name in $names; do
-    if [[ "$name" == *.* ]]; then
-      value="$(in_store repo-get "$name" | base64 -w 0)"
-    else
-      value="$(segments "$name/archive/pgraft" 1)"
-    fi
-    echo "$name $value"
-  done`;
-
-// archive-get needs a data directory, and apt's helper is the image's only other program that unpacks lz4
-const findingCommit = String.raw`
-  files="$(segments archive/pgraft ${searchedSegments})"
-  for file in $files; do
-    segment="$work/$(basename "$file" | cut -c 1-24)"
-    in_store repo-get "$file" >"$work/packed.lz4"
-    /usr/lib/apt/apt-helper cat-file "$work/packed.lz4" >"$segment"
-    time="$(TZ=UTC pg_waldump --rmgr=Transaction "$segment" 2>/dev/null | sed -nE 's/.*desc: COMMIT ([0-9: .-]+ UTC).*/\1/p' | tail -n 1)" || true
-    rm "$segment"
-    [[ -z "$time" ]] || break
-  done
-  [[ -z "$files" ]] || echo "$time"`;
 
 /** Has a running server write `files`, by name, beside `archive`. @throws UserError */
 export async function putBeside(
@@ -106,22 +43,22 @@ export async function putBeside(
 ): Promise<void> {
   const lines = [...files].map(([name, text]) => `file ${name}=${Buffer.from(text).toString('base64')}`);
   const input = [...storeLines(archive), ...lines].join('\n');
-  await runInServer(container, shell(putting, archive.name), { input, deadline }, docker);
+  await runInServer(container, storeScripts.put(archive.name), { input, deadline }, docker);
 }
 
 /** @returns its output @throws UserError */
 async function runInServer(
   container: string,
-  command: readonly string[],
+  command: Command,
   options: { readonly input: string; readonly deadline: number },
   docker: Docker,
 ): Promise<string> {
-  const { ok, stdout, problem, timedOut } = await docker.exec(container, command, options);
+  const { ok, stdout, cause, timedOut } = await runIn(docker, container, command, options);
   if (ok) return stdout;
   // that problem quotes the whole script
   if (timedOut === true)
     throw new UserError(`${container}: the backup store has not answered within ${options.deadline / 1000} s`);
-  throw new UserError(`${container}: ${problem.replace(/^.*pgraft-node: /, '')}`);
+  throw new UserError(`${container}: ${cause}`);
 }
 
 /** For putBeside(): what tells a standby cluster that upgraded data continues its own. */
@@ -139,9 +76,8 @@ export async function readDemotion(
   archive: Archive,
   { container, docker }: { readonly container: string; readonly docker: Docker },
 ): Promise<string | undefined> {
-  const reading = `\n  [[ -z "$(in_store repo-ls --filter="^$1[.]demoted$" || echo unknown)" ]] || in_store repo-get "$1.demoted"`;
   const options = { input: storeLines(archive).join('\n'), deadline: 20_000 };
-  return (await runInServer(container, shell(reading, archive.name), options, docker)).trim() || undefined;
+  return (await runInServer(container, storeScripts.demotion(archive.name), options, docker)).trim() || undefined;
 }
 
 /** Reads each store once. @param asker the cluster that reads. @default - that of the archives */
@@ -151,7 +87,7 @@ export function openStores(prefix: string, reader: Reader, asker = prefix): Read
     const lines = storeLines(store);
     const content =
       contents.get(lines.join()) ??
-      follow(shell(listing, prefix), lines, { ...store, prefix: asker }, reader).then(parseListing);
+      follow(storeScripts.list(prefix), lines, { ...store, prefix: asker }, reader).then(parseListing);
     contents.set(lines.join(), content);
     return content;
   };
@@ -159,7 +95,7 @@ export function openStores(prefix: string, reader: Reader, asker = prefix): Read
 
 /** In PostgreSQL's format; undefined if its newest WAL has none. @throws UserError; InterruptedError */
 export async function readLastCommit(archive: Archive, prefix: string, reader: Reader): Promise<string | undefined> {
-  const [time] = await follow(shell(findingCommit), archiveLines(archive), { ...archive, prefix }, reader);
+  const [time] = await follow(storeScripts.lastCommit, archiveLines(archive), { ...archive, prefix }, reader);
   return time === '' ? undefined : time;
 }
 
@@ -198,10 +134,6 @@ function storeLines({ s3 }: Store): string[] {
   return archiveLines({ name: '', encryption: '', s3 })
     .filter((line) => !line.startsWith('repo1-cipher-'))
     .map((line) => line.replace(/^(repo1-path=.+)\/$/, '$1'));
-}
-
-function shell(script: string, ...args: string[]): string[] {
-  return ['bash', '-c', `${opening}${script}`, 'store', ...args];
 }
 
 async function follow(

@@ -8,6 +8,7 @@ import { fitsVerifier } from '../../lib/verifier.js';
 import type { Docker } from '../../access/docker.js';
 import { recoverFromServers } from '../../access/recover-secrets.js';
 import { findTls } from '../../access/server-tls.js';
+import { ofNode, runIn } from '../../access/image/client.js';
 import { recordPasswords } from '../shared/spread-passwords.js';
 import { authorityLines, isAuthorityLine } from './stored-authority.js';
 
@@ -46,11 +47,10 @@ export async function archivePasswords(
   docker: Docker,
 ): Promise<string | undefined> {
   const input = [...new Set(lines)].map((line) => `${line}\n`).join('');
-  const command = ['pgraft-node', 'store-passwords'];
-  const { ok, problem } = await docker.exec(container, command, { input, deadline: deadlines.store });
-  if (ok || problem.includes('has no backup settings')) return undefined;
-  if (problem.includes('unknown command')) return `${container} has the image of an earlier release; deploy first`;
-  return problem.replace(/^.*pgraft-node: /, '');
+  const options = { input, deadline: deadlines.store };
+  const { ok, cause, code } = await runIn(docker, container, ofNode('store-passwords'), options);
+  if (ok || code === 'no-backups') return undefined;
+  return code === 'unsupported' ? `${container} has the image of an earlier release; deploy first` : cause;
 }
 
 /**
@@ -84,7 +84,7 @@ export async function keepPasswords(
   { secrets, stored }: { readonly secrets: Secrets; readonly stored: readonly string[] },
   { docker, report }: { readonly docker: Docker; readonly report: Report },
 ): Promise<Secrets> {
-  const outcome = await docker.exec(container, ['pgraft-node', 'keep-passwords'], { deadline: deadlines.verifiers });
+  const outcome = await runIn(docker, container, ofNode('keep-passwords'), { deadline: deadlines.verifiers });
   const lines = required(outcome, `${container}, pgraft-node keep-passwords`, 'run this again').split('\n');
   const candidates = [
     ...stored.filter((line) => !isAuthorityLine(line)),

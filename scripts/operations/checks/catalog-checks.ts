@@ -7,6 +7,7 @@ import { openDocker } from '../../access/docker.js';
 import { hasImage } from '../../access/engines.js';
 import { withLive, type Live } from '../../access/open.js';
 import { primaryOf } from '../../access/view.js';
+import { installed } from '../../access/image/paths.js';
 import { changesOf, obstaclesOf, type Change } from '../../catalog/changes.js';
 import { nothingExists, readExisting, type Existing } from '../../catalog/existing.js';
 import { readOwned, type Owned } from '../../catalog/owned.js';
@@ -166,7 +167,7 @@ async function extensionsInImage(
   if (!(await hasImage(image, docker))) return undefined;
   const engine = docker.engineOf(cluster.nodes[0]?.container ?? '');
   const { ok, stdout, problem } = await engine.runContainer(
-    { image, entrypoint: 'ls', command: [`/usr/share/postgresql/${versionOfImage(image)}/extension`] },
+    { image, entrypoint: 'ls', command: [`${installed.shared}/${versionOfImage(image)}/extension`] },
     { deadline: 60_000 },
   );
   if (!ok) throw new Error(problem);

@@ -18,6 +18,8 @@ import {
 import type { Container, Docker } from '../../access/docker.js';
 import { merged, someOf, type Findings } from '../../preflight/findings.js';
 import type { Engine } from '../../access/engine.js';
+import { runIn } from '../../access/image/client.js';
+import { snippets } from '../../access/image/snippets.js';
 
 type Server = HookCluster['server'];
 
@@ -122,8 +124,8 @@ async function ownedBy(
   docker: Docker,
 ): Promise<Answer<Dependency[]>> {
   if (packages.length === 0) return { ok: true, value: [] };
-  const command = ['dpkg-query', '--listfiles', ...packages];
-  const { ok, stdout, problem } = await docker.exec(container, command, { deadline: deadlines.image });
+  const options = { deadline: deadlines.image };
+  const { ok, stdout, problem } = await runIn(docker, container, snippets.filesOf(packages), options);
   if (!ok) return { ok, down: false, problem };
   const files = new Set(stdout.split('\n'));
   const isOwned = (one: Dependency) =>

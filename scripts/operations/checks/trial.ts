@@ -5,15 +5,15 @@
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
 import { archiveFor, keepsItsBucket } from '../../state/archives.js';
-import { onlyReading } from '../../lib/one-reading.js';
 import type { Docker } from '../../access/docker.js';
-import { asSuperuser } from '../../access/sql.js';
 import { askArchives } from '../backups/archive-record.js';
 import { backupLines, findArchive, wayToStore } from '../backups/backup-settings.js';
 import { merged, type Findings } from '../../preflight/findings.js';
 import { offerSettings } from '../shared/node-commands.js';
 import { activeEngines } from '../../access/engines.js';
 import { volumeDirectory } from '../../access/image/paths.js';
+import { runIn } from '../../access/image/client.js';
+import { postgresCommands } from '../../access/ask-server.js';
 import { tryOnce } from '../shared/try-once.js';
 import type { Tools } from '../shared/tools.js';
 
@@ -27,7 +27,7 @@ export async function trySettings(cluster: HookCluster, { docker }: Omit<Tools, 
   const present = cluster.nodes.filter(({ volume }) => volumes.includes(volume));
   // each server has certificates of its own, and without containers only the data tells its version of PostgreSQL
   const tried = /^ssl/m.test(cluster.reloadable) || containers.length === 0 ? present : present.slice(0, 1);
-  const trial = { image, command: ['try-settings'], memory, environment };
+  const trial = { image, command: ['try-settings'] as const, memory, environment };
   for (const volume of tried.length === 0 ? [undefined] : tried.map(({ volume }) => volume)) {
     const engine = volume === undefined ? docker.engines[0] : docker.engineOf(volume);
     const mounts = volume === undefined ? [] : [`${volume}:${volumeDirectory}:ro`];
@@ -85,11 +85,7 @@ export async function repairLogins(
   const running = containers.filter(({ status }) => status === 'running');
   await Promise.all(
     running.map(async ({ container }) => {
-      const { ok } = await onlyReading(async () =>
-        docker.exec(container, [...asSuperuser, '--command', 'select 1'], {
-          deadline: loginDeadline,
-        }),
-      );
+      const { ok } = await runIn(docker, container, postgresCommands.logIn(), { deadline: loginDeadline });
       if (!ok) await offerSettings(container, { docker, reloadable, report });
     }),
   );

@@ -16,6 +16,8 @@ import { readExistingCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
 import { companionRoleSql } from '../../catalog/statements.js';
 import { refreshAccess } from '../access/apply.js';
+import { ofCompanion, runIn } from '../../access/image/client.js';
+import { backupFailureFile, backupListFile, storeFile } from '../../access/image/paths.js';
 import { seeLogs } from '../shared/node-commands.js';
 import { sendCompanionTls } from '../shared/send-tls.js';
 
@@ -65,10 +67,8 @@ async function provisionCompanions(setup: CompanionSetup, live: Live): Promise<v
   await primary.sql.query(primary.endpoint, statements, { deadline: deadlines.query });
   for (const { container, lines } of containers) {
     const input = [`password=${password}`, ...lines].map((line) => `${line}\n`).join('');
-    const { ok, problem } = await docker.exec(container, [`pgraft-${companion}`, 'configure'], {
-      input,
-      deadline: deadlines.exec,
-    });
+    const options = { input, deadline: deadlines.exec };
+    const { ok, problem } = await runIn(docker, container, ofCompanion(companion, 'configure'), options);
     if (!ok) throw new UserError(`${container}: ${problem}; ${fixFor(container, docker)}`);
   }
 }
@@ -95,9 +95,8 @@ async function waitForCompanion(
   { docker, clock, progress }: Pick<Live, 'docker' | 'clock'> & Pick<WaitOptions, 'progress'>,
 ): Promise<void> {
   const probe = async () => {
-    const { ok, problem, stdout } = await docker.exec(container, [`pgraft-${companion}`, 'state'], {
-      deadline: deadlines.exec,
-    });
+    const options = { deadline: deadlines.exec };
+    const { ok, problem, stdout } = await runIn(docker, container, ofCompanion(companion, 'state'), options);
     return ok && isReady(stdout) ? found(stdout) : notYet(ok ? unready : problem);
   };
   const fix = fixFor(container, docker);
@@ -208,11 +207,11 @@ export const exporterGrants = `
     language sql stable security definer set search_path = pg_catalog, pg_temp
     as $$
       select coalesce((newest -> 'timestamp' ->> 'stop')::bigint, 0),
-             ((pg_stat_file('/var/run/postgresql/pgraft-node.backup', true)).size is not null
+             ((pg_stat_file('${backupFailureFile}', true)).size is not null
                or (newest ->> 'error')::boolean is true)::int
-        from (select pg_read_file('/var/run/postgresql/pgraft-node.backups', true)::json -> 0 -> 'backup' -> -1 as newest) list
+        from (select pg_read_file('${backupListFile}', true)::json -> 0 -> 'backup' -> -1 as newest) list
        where not pg_is_in_recovery()
-         and (pg_stat_file('/var/lib/postgresql/cluster/backup.d/store.conf', true)).size is not null
+         and (pg_stat_file('${storeFile}', true)).size is not null
     $$;
   ${archiveMetrics};
   ${slotMetrics};

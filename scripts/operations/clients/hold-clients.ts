@@ -6,6 +6,7 @@ import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { answeringObjects, type ClusterObjects, type Pooler } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import type { NodeView } from '../../access/view.js';
+import { ofPooler, runIn, type PoolerCommand } from '../../access/image/client.js';
 import {
   endPoolTransactions,
   readPoolSessions,
@@ -187,7 +188,7 @@ function poolersOf({ poolers = [] }: ClusterObjects, leads: Pooler['leads']): Po
 }
 
 /** @returns the outputs of those that succeeded */
-async function commandAll(live: Live, { poolers }: PoolOnServer, args: readonly string[]): Promise<string[]> {
+async function commandAll(live: Live, { poolers }: PoolOnServer, args: PoolerCommand): Promise<string[]> {
   const outputs = await Promise.all(poolers.map(async (pooler) => command(live, pooler, args)));
   return outputs.filter((output) => output !== undefined);
 }
@@ -197,15 +198,14 @@ async function commandAll(live: Live, { poolers }: PoolOnServer, args: readonly 
  *
  * @returns the command's output; undefined if it failed
  */
-async function command({ docker }: Live, { container }: Pooler, args: readonly string[]): Promise<string | undefined> {
+async function command({ docker }: Live, { container }: Pooler, args: PoolerCommand): Promise<string | undefined> {
   return new Promise((resolve) => {
     let output = '';
     const onOutput = (text: string) => {
       output += text;
       if (output.endsWith('\n')) resolve(output.trim());
     };
-    void docker
-      .exec(container, ['pgraft-pooler', ...args], { deadline: deadlines.command, onOutput })
+    void runIn(docker, container, ofPooler(...args), { deadline: deadlines.command, onOutput })
       .then(
         ({ ok, stdout }) => (ok ? stdout.trim() : undefined),
         () => undefined,

@@ -4,6 +4,7 @@ import type { Docker, Pooler } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import { shortDeadline } from '../../access/patience.js';
 import type { NodeView } from '../../access/view.js';
+import { ofPooler, runIn } from '../../access/image/client.js';
 
 /** Milliseconds. A termination has to fit into a hold. */
 const deadlines = { command: 5_000, termination: 3_000 };
@@ -65,11 +66,11 @@ async function backendsOf(
   node: PoolOnServer['node'],
   docker: Docker,
 ): Promise<{ processes: readonly string[]; address?: string | undefined }> {
-  const command = ['pgraft-pooler', 'backends', serverNameFor(pooler, node) ?? ''];
+  const command = ofPooler('backends', serverNameFor(pooler, node) ?? '');
   try {
-    const { ok, stdout, problem } = await docker.exec(pooler.container, command, { deadline: deadlines.command });
+    const { ok, stdout, code } = await runIn(docker, pooler.container, command, { deadline: deadlines.command });
     // An older pooler lacks the command. It has no session address either, so all sessions from its address are the pool's.
-    const address = problem.includes('unknown command') ? pooler.addresses?.[0] : undefined;
+    const address = code === 'unsupported' ? pooler.addresses?.[0] : undefined;
     return { processes: ok ? (stdout.match(/\d+/g) ?? []) : [], address };
   } catch (error) {
     if (pooler.machine === undefined || !(error instanceof UnreachableError)) throw error;

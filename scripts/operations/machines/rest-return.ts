@@ -4,15 +4,12 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Docker } from '../../access/docker.js';
-import { recordFile } from '../../access/image/paths.js';
+import { runIn } from '../../access/image/client.js';
+import { snippets } from '../../access/image/snippets.js';
 import { within } from '../../lib/clock.js';
-import { onlyReading } from '../../lib/one-reading.js';
 
 /** Milliseconds. */
 const timing = { every: 10_000, first: 5_000 };
-
-/** Prints whether the applied declaration has a preference. */
-const script = `touch /dev/shm/pgraft-node.operation; grep -qs '"preferredPrimary"' "$1" && echo yes || echo no`;
 
 /**
  * Returns once the servers that answer know of the operation.
@@ -39,11 +36,7 @@ export async function restReturn(prefix: string, docker: Docker, end: AbortSigna
 async function touchServers(prefix: string, docker: Docker, end: AbortSignal, deadline: number): Promise<string[]> {
   const { containers } = await docker.objects(prefix).catch(() => ({ containers: [] }));
   const running = end.aborted ? [] : containers.filter(({ status }) => status === 'running');
-  const command = ['sh', '-c', script, 'sh', recordFile('declaration')];
-  const outcomes = await onlyReading(async () =>
-    Promise.all(
-      running.map(async ({ container }) => docker.exec(container, command, { deadline, end }).catch(() => undefined)),
-    ),
-  );
+  const touch = async (container: string) => runIn(docker, container, snippets.noteOperation, { deadline, end });
+  const outcomes = await Promise.all(running.map(async ({ container }) => touch(container).catch(() => undefined)));
   return outcomes.flatMap((outcome) => (outcome?.ok === true ? [outcome.stdout.trim()] : []));
 }

@@ -144,7 +144,7 @@ class Bootstrap {
     if (others.length === 0) return;
     await report.step(bootstrapTitles.others, async (progress) => {
       const { host, port } = peerEndpoint(first);
-      const command = ['clone', host, String(port)];
+      const command = ['clone', host, String(port)] as const;
       await Promise.all(clone.map(async (id) => runNodeCommand(this.#node(id).container, command, { docker })));
       await Promise.all(others.map(async ({ id }) => this.#accepting(id, deadlines.copies, progress)));
     });

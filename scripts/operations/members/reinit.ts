@@ -1,9 +1,11 @@
 /** Replaces a standby's data by a copy of the primary's. The server itself refuses where that would do harm. */
-import { commandName, serverMessage } from '../../../base/commands.mjs';
+import { commandName } from '../../../base/commands.mjs';
 import { isUnanswered } from '../../access/docker-errors.js';
 import type { Live } from '../../access/open.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
 import { pickNode, type NodeView } from '../../access/view.js';
+import { ofNode, runIn } from '../../access/image/client.js';
+import { snippets } from '../../access/image/snippets.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
@@ -13,8 +15,6 @@ import { spareStandby } from '../clients/hold-clients.js';
 
 /** Clone time grows with the data. */
 const deadlines = { command: 60_000, begun: 300_000, copied: 24 * 3_600_000 };
-/** It exists from the request until the old data can no longer start (images/server/node/reinit.sh). */
-const requestFile = '/var/lib/postgresql/cluster/copy_anew';
 
 interface ReinitOptions {
   /** The old data may make room even if no other standby has all commits. @default false */
@@ -39,8 +39,8 @@ export async function reinit(
     if (node.postgres.accepting && node.postgres.inRecovery) await spareStandby(live, node);
     await request(container, live, inPlace);
     const begun = async () => {
-      const command = ['sh', '-c', `test -e ${requestFile} || echo begun`];
-      const { stdout, problem } = await docker.exec(container, command, { deadline: deadlines.command });
+      const options = { deadline: deadlines.command };
+      const { stdout, problem } = await runIn(docker, container, snippets.hasReinitBegun, options);
       return stdout.includes('begun') ? found(true) : notYet(problem || 'it stops, or waits for a primary');
     };
     await waitUntil('the copy to begin', begun, { deadline: deadlines.begun, fix, clock, progress });
@@ -68,14 +68,12 @@ export async function reinit(
 }
 
 async function request(container: string, { docker }: Live, inPlace: boolean): Promise<void> {
-  // the one name that the images of all versions know
-  const command = ['pgraft-node', 'copy-anew', ...(inPlace ? ['in-place'] : [])];
-  const outcome = await docker.exec(container, command, { deadline: deadlines.command });
+  const command = ofNode('copy-anew', ...(inPlace ? ['in-place'] : []));
+  const outcome = await runIn(docker, container, command, { deadline: deadlines.command });
   if (outcome.ok) return;
-  if (outcome.problem.includes('arguments given instead of 0')) {
+  if (inPlace && outcome.code === 'unsupported') {
     throw new UserError(`${container} runs an image without --in-place; nothing was changed: make room on its disk`);
   }
-  const cause = serverMessage(outcome.problem.replace(/^.*pgraft-node: /, ''));
   const doubt = isUnanswered(outcome) ? `; ${commandName('status')} tells whether the copy has begun` : '';
-  throw new UserError(`${container}: ${cause}${doubt}`);
+  throw new UserError(`${container}: ${outcome.cause}${doubt}`);
 }

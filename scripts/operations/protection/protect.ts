@@ -2,13 +2,14 @@
 import { definitionHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsVolume, hostPorts, volumeName } from '../../../cluster/topology.js';
-import { protectionMarker } from '../../access/image/paths.js';
 import { readPart } from '../../access/image/volume-reading.js';
 import { holderLabels, readProtection, type Holder } from '../../access/protection.js';
 import { required } from '../../lib/shell.js';
 import type { Docker } from '../../access/docker.js';
 import type { Engine } from '../../access/engine.js';
 import { onTheirEngines, type Engines } from '../../access/engines.js';
+import { runIn } from '../../access/image/client.js';
+import { snippets } from '../../access/image/snippets.js';
 import type { Tools } from '../shared/tools.js';
 
 const deadline = 60_000;
@@ -112,12 +113,13 @@ async function change(args: readonly string[], engine: Engine): Promise<void> {
 }
 
 async function markServers({ nodes, protectData }: HookCluster, docker: Docker): Promise<void> {
-  const command = [...(protectData ? ['touch'] : ['rm', '--force']), protectionMarker];
+  const command = snippets.protect(protectData);
   await Promise.all(
     nodes.map(async ({ container }) => {
       const { ok, stdout } = await readPart(docker, container, 'protection', { deadline });
       if (ok && (stdout !== '') === protectData) return;
-      required(await docker.exec(container, command, { deadline }), `protectData cannot be applied: ${container}`, fix);
+      const outcome = await runIn(docker, container, command, { deadline });
+      required(outcome, `protectData cannot be applied: ${container}`, fix);
     }),
   );
 }

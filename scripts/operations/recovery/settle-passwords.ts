@@ -12,14 +12,13 @@ import { awaitPrimary } from '../../catalog/session.js';
 import { InterruptedError, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { acceptCertificates } from '../access/client-authorities.js';
+import { runIn } from '../../access/image/client.js';
+import { snippets } from '../../access/image/snippets.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { updateRolePassword } from '../credentials/write-credentials.js';
 import { spreadPasswords } from '../shared/spread-passwords.js';
 
 const deadline = 60_000;
-
-/** A server that got the backup settings before it was the primary would take its time. */
-const openArchive = 'source "$(command -v pgraft-node)"; ! has_store || open_archive';
 
 /** A failure is a warning, because the recovery has to go on. */
 export async function settlePasswords(live: Live, primary: string, report: Report): Promise<void> {
@@ -29,8 +28,8 @@ export async function settlePasswords(live: Live, primary: string, report: Repor
     updateCredentials(live, report),
   );
   await attempt(report, 'the archive may lack the passwords', async () => {
-    // storePasswords() names the cause if that fails
-    await docker.exec(primary, ['bash', '-c', openArchive], { deadline });
+    // A server that got the backup settings before it was the primary would take its time. storePasswords() names a failure.
+    await runIn(docker, primary, snippets.openArchive, { deadline });
     await storePasswords(prefix, docker, report);
   });
   await attempt(report, `some servers may lack the records until ${commandName('start')}`, async () =>

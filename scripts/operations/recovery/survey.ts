@@ -10,10 +10,11 @@ import { unaskedLeader } from '../../status/machine-advice.js';
 import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
 import { openWatch } from '../../access/read.js';
-import { sessionOptions } from '../../access/sql.js';
 import { isReportReplica, leaderOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { intactVoters, isAlone, type Leader, type Position, type Survey, type Surveyed } from './recover-plan.js';
 import { isUnanswered } from '../../access/docker-errors.js';
+import { ofNode, runIn } from '../../access/image/client.js';
+import { postgresCommands } from '../../access/ask-server.js';
 
 // `psql` includes the time that docker needs to start a process in the container
 const deadlines = { psql: 10_000, server: 60_000, election: 30_000, promotion: 60_000 };
@@ -91,7 +92,7 @@ async function surveyOne({ docker, prefix }: Live, node: NodeView, volumes: read
   if (status !== 'running') return { ...surveyed, found: undefined };
   const [answer, outcome] = await Promise.all([
     askState(docker, container, deadlines.server),
-    docker.exec(container, ['pgraft-node', 'position'], { deadline: deadlines.server }),
+    runIn(docker, container, ofNode('position'), { deadline: deadlines.server }),
   ]);
   const position = outcome.ok ? readPosition(outcome.stdout) : undefined;
   const found = answer.asked && position !== undefined ? { state: answer.state, position } : undefined;
@@ -113,12 +114,8 @@ export function readPosition(text: string): Position | undefined {
  * @throws UserError when Docker does not answer, or a server that may accept writes does not
  */
 async function writableContainers(docker: Docker, containers: readonly string[]): Promise<string[]> {
-  const query = 'select writable from pgraft_get_cluster_status()';
-  const psql = ['psql', '--no-psqlrc', '--no-align', '--tuples-only', '--dbname=postgres', `--command=${query}`];
   const asked = containers.map(async (container) => {
-    const answer = await docker.exec(container, ['env', `PGOPTIONS=${sessionOptions}`, ...psql], {
-      deadline: deadlines.psql,
-    });
+    const answer = await runIn(docker, container, postgresCommands.isWritable, { deadline: deadlines.psql });
     const why = answer.timedOut === true ? `it did not answer in ${deadlines.psql / 1000} s` : answer.problem;
     if (isUnanswered(answer) || isFull.test(answer.problem))
       throw new UserError(

@@ -4,24 +4,25 @@ import type { BackupSettings } from '../../../cluster/settings/backup.js';
 import { archiveList, archiveOf } from '../../state/archives.js';
 import type { SentSettings } from '../../plan/changes.js';
 import type { Docker } from '../../access/docker.js';
+import { runIn } from '../../access/image/client.js';
+import { snippets } from '../../access/image/snippets.js';
+import { readPart } from '../../access/image/volume-reading.js';
+import { backupPlanFile, recordFile, settingsFile } from '../../access/image/paths.js';
 
-/** See images/server/node/paths.sh. */
-const directory = '/var/lib/postgresql/cluster';
 const deadline = 10_000;
 
 /** Undefined if the server does not tell. */
 export async function readSentSettings(container: string, docker: Docker): Promise<SentSettings | undefined> {
-  const ask = async (...command: string[]) => docker.exec(container, command, { deadline });
+  const read = async (path: string) => runIn(docker, container, snippets.file(path), { deadline });
   const [settings, store, plan, record] = await Promise.all([
-    ask('cat', `${directory}/settings.conf`),
-    ask('pgraft-node', 'secret', 'backup'),
-    ask('cat', `${directory}/backup.plan`),
-    ask('cat', `${directory}/records/archives.json`),
+    read(settingsFile),
+    readPart(docker, container, 'backupSettings', { deadline }),
+    read(backupPlanFile),
+    read(recordFile('archives')),
   ]);
   if (!settings.ok) return undefined;
   const reloadable = settings.stdout.trimEnd();
-  if (!store.ok)
-    return store.problem.includes('has no backup settings') ? { reloadable, backup: undefined } : undefined;
+  if (!store.ok) return store.code === 'no-backups' ? { reloadable, backup: undefined } : undefined;
   const backup = plan.ok ? backupOf(`${store.stdout}\n${plan.stdout}`) : undefined;
   const recipients = recipientsIn(record.stdout, archiveOf(store.stdout)?.name);
   return backup && { reloadable, backup: { ...backup, ...(recipients !== undefined && { recipients }) } };

@@ -2,7 +2,7 @@
 import { withoutReportReplicas } from '../../../cluster/report-replicas.js';
 import type { NodeSpec } from '../../../cluster/topology.js';
 import { debounce, type Clock } from '../../lib/clock.js';
-import { messageOf, UserError } from '../../lib/errors.js';
+import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { configureLines, type Secrets } from '../../state/secrets.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
@@ -10,6 +10,7 @@ import type { Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { askState, type NodeAnswer, type NodeState } from '../../access/node-state.js';
+import { ofNode, runIn, type NodeCommand } from '../../access/image/client.js';
 import { sendTls } from './send-tls.js';
 
 export interface SecretsToSend {
@@ -33,14 +34,15 @@ interface NodeCommandOptions {
 /** @throws UserError naming the container, the command and its error */
 export async function runNodeCommand(
   container: string,
-  command: readonly string[],
-  { docker, fix, ...options }: NodeCommandOptions,
+  command: NodeCommand,
+  { docker, fix, input }: NodeCommandOptions,
 ): Promise<void> {
-  const { ok, problem } = await docker.exec(container, ['pgraft-node', ...command], { ...options, deadline });
-  if (!ok)
-    throw new UserError(
-      `${container}, pgraft-node ${command.join(' ')}: ${problem}; ${fix ?? seeLogs(container, docker)}`,
-    );
+  const { ok, problem } = await runIn(docker, container, ofNode(...command), { input, deadline });
+  if (!ok) throw refusalOf(container, command, `${problem}; ${fix ?? seeLogs(container, docker)}`);
+}
+
+function refusalOf(container: string, command: NodeCommand, why: string): UserError {
+  return new UserError(`${container}, ${ofNode(...command).words.join(' ')}: ${why}`);
 }
 
 /** Advice that points to a container's log, on whichever machine it is. */
@@ -63,14 +65,15 @@ export async function waitForState(container: string, docker: Docker, options: W
  * @throws UserError naming the container and its error
  */
 export async function sendSecrets(container: string, { docker, secrets, nodes, form = false }: SecretsToSend) {
-  const configure = async (input: string): Promise<void> =>
-    runNodeCommand(container, ['configure'], { docker, input }).catch(async (error: unknown) => {
-      // It was away during a rotation, and spreadPasswords() updates that file. The other secrets tell a foreign volume.
-      const [, field] = /another '(application_password|superuser_password)' is in use/.exec(messageOf(error)) ?? [];
-      const rest = input.replace(new RegExp(`^${field}=.*\n`, 'm'), '');
-      if (form || field === undefined || rest === input) throw error;
-      return configure(rest);
-    });
+  const configure = async (input: string): Promise<void> => {
+    const { ok, problem, code } = await runIn(docker, container, ofNode('configure'), { input, deadline });
+    if (ok) return;
+    // It was away during a rotation, and spreadPasswords() updates that file. The other secrets tell a foreign volume.
+    const field = code === 'other-app-password' ? 'application' : code === 'other-superuser-password' && 'superuser';
+    const rest = field === false ? input : input.replace(new RegExp(`^${field}_password=.*\n`, 'm'), '');
+    if (form || rest === input) throw refusalOf(container, ['configure'], `${problem}; ${seeLogs(container, docker)}`);
+    return configure(rest);
+  };
   await sendTls(container, docker);
   // a group is formed with every listed server as a voter; later the list only leads to the primary
   const initialCluster = initialClusterOf(form ? withoutReportReplicas(nodes) : nodes);
@@ -95,9 +98,8 @@ export async function sendSettings(
   { docker, reloadable }: { readonly docker: Docker; readonly reloadable: string },
 ): Promise<void> {
   const input = reloadable === '' ? '' : `${reloadable}\n`;
-  const outcome = await docker.exec(container, ['pgraft-node', 'settings'], { input, deadline });
-  if (outcome.ok) return;
-  throw new UserError(`${container}, settings of PostgreSQL: ${outcome.problem.replace(/^pgraft-node: /, '')}`);
+  const { ok, cause } = await runIn(docker, container, ofNode('settings'), { input, deadline });
+  if (!ok) throw new UserError(`${container}, settings of PostgreSQL: ${cause}`);
 }
 
 /** Like sendSettings, but only reports a failure. The server may be broken, which a later health check explains. */

@@ -6,10 +6,11 @@ import { UserError } from '../../lib/errors.js';
 import { exporterLines, isInForce, poolerLines, readTls, serverLines, type TlsState } from '../../state/tls-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { hostForCompanions, type ClusterObjects, type Docker, type Pooler } from '../../access/docker.js';
-import { isUnanswered, type DockerOutcome } from '../../access/docker-errors.js';
+import { isUnanswered } from '../../access/docker-errors.js';
 import { dockerOn } from '../../access/engine.js';
 import { servedCertificate } from '../../access/served-certificate.js';
 import { findTls } from '../../access/server-tls.js';
+import { ofCompanion, ofNode, runIn, type ImageAnswer } from '../../access/image/client.js';
 
 export interface SendTools {
   readonly docker: Docker;
@@ -43,7 +44,7 @@ export async function sendToServers(
 ): Promise<void> {
   for (const server of servers) {
     const options = { input: serverLines(state), deadline: deadlines.server };
-    expectSent(server, await docker.exec(server, ['pgraft-node', 'tls'], options), docker);
+    expectSent(server, await runIn(docker, server, ofNode('tls'), options), docker);
     await afterEach?.();
   }
 }
@@ -94,24 +95,18 @@ async function sendToRunning(
   await waitUntil(`${container} to take its TLS settings`, probe, { deadline: deadlines.served, fix, clock });
 }
 
-async function send(
-  companion: Companion,
-  container: string,
-  { state, servers }: Given,
-  docker: Docker,
-): Promise<DockerOutcome> {
+async function send(companion: Companion, container: string, { state, servers }: Given, docker: Docker) {
   const input = (companion === 'pooler' ? poolerLines : exporterLines)(state, servers);
-  return docker.exec(container, [`pgraft-${companion}`, 'tls'], { input, deadline: deadlines.companion });
+  return runIn(docker, container, ofCompanion(companion, 'tls'), { input, deadline: deadlines.companion });
 }
 
 /** Terraform replaces companions beside our hooks, those of versions without TLS always. Its successor is sent all. */
-function isReplaced({ failure, problem }: DockerOutcome): boolean {
-  return failure === 'absent' || failure === 'stopped' || problem.includes("unknown command 'tls'");
+function isReplaced({ failure, code }: ImageAnswer): boolean {
+  return failure === 'absent' || failure === 'stopped' || code === 'unsupported';
 }
 
-function expectSent(container: string, { ok, problem }: DockerOutcome, docker: Docker): void {
+function expectSent(container: string, { ok, cause }: ImageAnswer, docker: Docker): void {
   if (ok) return;
-  const cause = problem.replace(/^pgraft-\w+: /, '');
   throw new UserError(`${container} did not take its TLS settings: ${cause}; ${fixAt(container, docker)}`);
 }
 

@@ -11,17 +11,11 @@ import {
 } from '../../access/held-secrets.js';
 import { cacheSecrets, recoverFromServers } from '../../access/recover-secrets.js';
 import { readServerRecords, writeServerRecord } from '../../access/server-records.js';
+import { runIn } from '../../access/image/client.js';
+import { snippets } from '../../access/image/snippets.js';
 
 const deadline = 30_000;
 const lists = ['app', 'postgres', 'others'] as const;
-
-/** `pgraft-node configure` refuses to replace a secret, so this uses its functions and its lock. */
-const replaceFiles = `source "$(command -v pgraft-node)"
-  declare -A given=()
-  read_settings given
-  exec {lock}<"$cluster_dir"
-  flock -w 10 "$lock" || fail "pgraft-node configure has not finished in 10 s"
-  for key in "\${!given[@]}"; do write_checked "\${secret_files[$key]}" "\${given[$key]}"$'\\n'; done`;
 
 /**
  * Puts `passwords` at the head of the history, on a majority of the servers. None is ever dropped: the passwords of
@@ -72,7 +66,7 @@ export async function spreadPasswords(
     // an empty server gets all secrets at once
     if (outdated.length === 0 || (files.replication_password === undefined && files.raft_key === undefined)) return;
     const input = outdated.map((field) => `${field}=${secrets[field]}\n`).join('');
-    const { ok, problem } = await docker.exec(container, ['bash', '-c', replaceFiles], { input, deadline });
+    const { ok, problem } = await runIn(docker, container, snippets.replaceSecrets, { input, deadline });
     if (!ok) report.note(`warning: ${container} keeps an outdated password in a file: ${problem}`);
   };
   await Promise.all(servers.map(update));

@@ -14,16 +14,18 @@ const deadline = 120_000;
 /** Milliseconds for which fetched WAL is replayed before the archive is read again. */
 const pollInterval = 2_000;
 
+/** It serves no reads until it is restored again. */
+export class FaultyFollowerError extends UserError {}
+
 /** @param survey it also looks for a newer archive @throws UserError unless it follows one */
 export async function askFollower(
   container: string,
   how: 'status' | 'poll' | 'survey',
   docker: Docker,
 ): Promise<FollowFacts> {
-  const step = ['follow', how === 'status' ? how : 'poll'];
-  const facts = readFollowFacts(await runStep(container, step, docker, how));
+  const facts = readFollowFacts(await runStep(container, ['follow', how === 'status' ? how : 'poll'], docker, how));
   if (facts === undefined) throw new UserError(`${container} follows no archive; run ${commandName('start')}`);
-  if (facts.fault !== undefined) throw new UserError(`${container} cannot be promoted: ${facts.fault}`);
+  if (facts.fault !== undefined) throw new FaultyFollowerError(`${container} cannot be promoted: ${facts.fault}`);
   return facts;
 }
 

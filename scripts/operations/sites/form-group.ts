@@ -38,7 +38,7 @@ export async function formGroup(formation: Formation, live: Live, report: Report
   const { docker } = live;
   const { waiting, isDonorLost } = await findProgress(formation, docker);
   const { limit = '-', time = '-' } = formation.plan;
-  const step = ['promotion', 'end', limit, time, formation.allowPartial ? 'partial' : 'whole'];
+  const step = ['promotion', 'end', limit, time, formation.allowPartial ? 'partial' : 'whole'] as const;
   const { done, failed } = await onEach(waiting, async ({ id, container }) =>
     readEnd(id, await runStep(container, step, docker)),
   );

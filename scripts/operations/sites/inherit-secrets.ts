@@ -10,7 +10,7 @@ import { InterruptedError, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { fitsVerifier } from '../../lib/verifier.js';
 import type { Archive } from '../../state/archives.js';
-import { askStore } from '../backups/restore-source.js';
+import { askStore } from '../backups/restore-data.js';
 import { passwordsAmong } from '../backups/stored-passwords.js';
 import { recordPasswords, spreadPasswords } from '../shared/spread-passwords.js';
 import { updateCredentials } from '../recovery/settle-passwords.js';

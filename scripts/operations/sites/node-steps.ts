@@ -1,18 +1,18 @@
 /** Runs the steps of pgraft-node that concern sites. */
-import { serverMessage } from '../../../base/commands.mjs';
 import type { Docker } from '../../access/docker.js';
 import { isUnanswered, UnreachableError } from '../../access/docker-errors.js';
+import { ofNode, runIn, type NodeCommand } from '../../access/image/client.js';
 import { UserError } from '../../lib/errors.js';
 
 /** Milliseconds. The replay of a long delay takes its time, and each step has its own limits. */
 const deadline = 86_400_000;
 
 /** @returns its output @throws UnreachableError if it is not known whether the step has run; UserError if it has failed */
-export async function runStep(container: string, step: readonly string[], docker: Docker, input = ''): Promise<string> {
-  const outcome = await docker.exec(container, ['pgraft-node', ...step], { input, deadline });
+export async function runStep(container: string, step: NodeCommand, docker: Docker, input = ''): Promise<string> {
+  const outcome = await runIn(docker, container, ofNode(...step), { input, deadline });
   if (outcome.ok) return outcome.stdout.trim();
-  if (outcome.problem.includes('unknown command')) throw new UserError(`${container} has an older image; deploy first`);
-  const message = `${container}: ${serverMessage(outcome.problem.replace(/^.*pgraft-node: /, ''))}`;
+  if (outcome.code === 'unsupported') throw new UserError(`${container} has an older image; deploy first`);
+  const message = `${container}: ${outcome.cause}`;
   throw isUnanswered(outcome) || outcome.failure !== undefined ? new UnreachableError(message) : new UserError(message);
 }
 

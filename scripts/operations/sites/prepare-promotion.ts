@@ -4,14 +4,13 @@ import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { majority } from '../../../cluster/quorum.js';
 import type { Docker } from '../../access/docker.js';
-import { UnreachableError } from '../../access/docker-errors.js';
 import type { FollowFacts } from '../../access/follow-facts.js';
 import { writeSite, type Following, type Promotion, type PromotionPlan } from '../../access/site.js';
 import { systemClock } from '../../lib/clock.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
-import { askFollower, catchUp, comparePositions } from './catch-up.js';
+import { askFollower, catchUp, comparePositions, FaultyFollowerError } from './catch-up.js';
 import type { Asker, WalPosition } from './demotion.js';
 import { sendSource } from './followers.js';
 import { newGroupSecrets } from './form-group.js';
@@ -122,11 +121,10 @@ function leastOf(positions: readonly WalPosition[]): WalPosition {
 export async function prepareForced(target: Target, { time, allowPartial }: Forced): Promise<Promotion> {
   const { cluster, following, promotion, docker, report } = target;
   // the replay to a time finds out whether it needs such a segment
-  const isTolerated = (problem: string) => allowPartial || (time !== undefined && problem.startsWith('WAL segment'));
+  const isTolerated = ({ code }: FollowFacts) => allowPartial || (time !== undefined && code === 'bad-segment');
   const servers = await findServing(target, majority(cluster.nodes.length), isTolerated);
   // a store that hangs would hold the promotion up for minutes
-  if (servers.every(({ value }) => value.problem?.startsWith('the archive ')))
-    warnOfSecrets(target, 'the store cannot be read');
+  if (servers.every(({ value }) => value.code === 'store-unread')) warnOfSecrets(target, 'the store cannot be read');
   else await inheritOrWarn(target, servers);
   if (time === undefined) {
     await endDelay(servers, target);
@@ -157,14 +155,12 @@ export async function prepareForced(target: Target, { time, allowPartial }: Forc
 async function findServing(
   { cluster, docker }: Target,
   needed: number,
-  isTolerated: (problem: string) => boolean,
+  isTolerated: (facts: FollowFacts) => boolean,
 ): Promise<(Server & { readonly value: FollowFacts })[]> {
   const { done, failed } = await onEach(cluster.nodes, async ({ container }) =>
     askFollower(container, 'survey', docker),
   );
-  const faulty = failed.filter(
-    ({ error }) => !(error instanceof UnreachableError) && error.message.includes('cannot be promoted'),
-  );
+  const faulty = failed.filter(({ error }) => error instanceof FaultyFollowerError);
   const serving = done.filter(({ value }) => value.replayed !== undefined);
   const idle = done
     .filter((one) => !serving.includes(one))
@@ -175,7 +171,7 @@ async function findServing(
     throw refusal(
       `it needs ${needed} servers: ${[...idle, causesOf(failed)].filter(Boolean).join('; ')}; see ${commandName('status')}`,
     );
-  const troubled = serving.find(({ value: { problem } }) => problem !== undefined && !isTolerated(problem));
+  const troubled = serving.find(({ value }) => value.problem !== undefined && !isTolerated(value));
   if (troubled === undefined) return serving;
   throw refusal(
     `${troubled.container} may lack archived commits: ${troubled.value.problem ?? ''}. To go on without them: ${commandName('promote', '--force', '--allow-partial')}`,

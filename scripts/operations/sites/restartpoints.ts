@@ -1,6 +1,7 @@
 /** Has standbys write their pages and remove old WAL before a promotion, which their shutdown would do in its pause. */
 import type { Docker } from '../../access/docker.js';
-import { asSuperuser } from '../../access/sql.js';
+import { runIn } from '../../access/image/client.js';
+import { postgresCommands } from '../../access/ask-server.js';
 
 /** Milliseconds. */
 const deadline = 600_000;
@@ -10,6 +11,6 @@ export async function makeRestartpoints(
   standbys: readonly { readonly container: string }[],
   docker: Docker,
 ): Promise<void> {
-  const command = [...asSuperuser, '--command', 'checkpoint'];
-  await Promise.all(standbys.map(async ({ container }) => docker.exec(container, command, { deadline })));
+  const { checkpoint } = postgresCommands;
+  await Promise.all(standbys.map(async ({ container }) => runIn(docker, container, checkpoint, { deadline })));
 }

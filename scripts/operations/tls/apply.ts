@@ -244,7 +244,7 @@ function isCurrent({ certificate }: Identity, { names }: DeclaredTls): boolean {
 
 async function archived(archive: Archive, cluster: HookCluster, docker: Docker): Promise<Authority[]> {
   // imported lazily: it brings the libraries that read times
-  const { askStore } = await import('../backups/restore-source.js');
+  const { askStore } = await import('../backups/restore-data.js');
   return authoritiesIn(await askStore('list-passwords', archive, cluster, docker));
 }
 

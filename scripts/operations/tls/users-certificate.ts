@@ -94,7 +94,7 @@ export async function tryTls(
   if (identity === undefined || identity === present) return merged();
   if (!isBuilt)
     return merged({ unchecked: ['Whether PostgreSQL works with the certificate: the image is not built yet.'] });
-  const trial = { image: server.image, command: ['try-tls'], environment: server.environment };
+  const trial = { image: server.image, command: ['try-tls'] as const, environment: server.environment };
   const input = serverLines({ ...identity, links: 'require', clients: 'require' });
   const { refusals, ...rest } = (await tryOnce(trial, input, docker.engines[0])) ?? merged();
   return merged(rest, { refusals: refusals.map((cause) => about('certificate', tls.certificate ?? '', cause)) });

@@ -18,7 +18,7 @@ import { withClientsHeld } from '../clients/hold-clients.js';
 import { awaitWrites } from '../leader/await-writes.js';
 import { initialClusterOf } from '../shared/node-commands.js';
 import { maxPauseOf } from './pause.js';
-import { UpgradeSession } from './session.js';
+import { UpgradeSession } from '../../access/image/upgrade-session.js';
 import { settleUpgrade } from './settle.js';
 import { findReaders, releaseReaders, type Readers } from './slots.js';
 

@@ -1,7 +1,6 @@
 /** What follows an upgrade while the new version serves. Each task can be interrupted and repeated. */
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { withSession } from '../../access/ask-server.js';
 import type { Live } from '../../access/open.js';
 import { withConsole } from '../../access/pool-console.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
@@ -9,6 +8,8 @@ import { writeServerRecord } from '../../access/server-records.js';
 import { escapeIdentifier } from '../../access/sql.js';
 import { upgradeRecord, type UpgradeRecord, type UpgradeTask } from '../../access/upgrade-record.js';
 import { primaryOf } from '../../access/view.js';
+import { runIn } from '../../access/image/client.js';
+import { postgresCommands } from '../../access/ask-server.js';
 import { awaitPrimary } from '../../catalog/session.js';
 import { codeOf, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -151,15 +152,8 @@ async function indexes({ live, report, record, save }: FollowUp): Promise<void> 
 /** pg_upgrade keeps all but the extended statistics; a rebuilt expression index may lack its own. */
 async function statistics({ live, report }: FollowUp): Promise<void> {
   const container = await backupServer(live);
-  const command = [
-    ...withSession,
-    'vacuumdb',
-    '--username=postgres',
-    '--all',
-    '--analyze-only',
-    '--missing-stats-only',
-  ];
+  const options = { deadline: longDeadline };
   await report.step('missing statistics are gathered', async () =>
-    required(await live.docker.exec(container, command, { deadline: longDeadline }), 'vacuumdb', 'fix that'),
+    required(await runIn(live.docker, container, postgresCommands.analyze, options), 'vacuumdb', 'fix that'),
   );
 }

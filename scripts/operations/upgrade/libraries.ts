@@ -1,20 +1,19 @@
 /** Compares the releases and collation libraries of the new image with those that the data has. */
 import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
 import type { Docker } from '../../access/docker.js';
+import { runIn } from '../../access/image/client.js';
+import { snippets } from '../../access/image/snippets.js';
 import { required } from '../../lib/shell.js';
 
 const deadline = 120_000;
-
-const listing =
-  "dpkg-query --show --showformat='${db:Status-Status} ${Package} ${Version}\\n' | sed -n 's/^installed //p'";
 
 /** 17.11 and 18.6 came out on one day, and later releases come in pairs too. Older ones are further apart. */
 const minorsApart = 5;
 
 export async function findLibraryRefusals(image: string, server: string, docker: Docker): Promise<string[]> {
-  const temporary = { image, entrypoint: 'sh', command: ['-c', listing] };
+  const temporary = { image, entrypoint: 'sh', command: snippets.packages.words.slice(1) };
   const [before, after] = await Promise.all([
-    docker.exec(server, ['sh', '-c', listing], { deadline }),
+    runIn(docker, server, snippets.packages, { deadline }),
     docker.engineOf(server).runContainer(temporary, { deadline }),
   ]);
   const what = 'listing the packages';

@@ -1,9 +1,10 @@
 /** How long an upgrade lets clients wait: estimated from the catalog, or rehearsed on a copy of the schema. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { defaultMaxUpgradePause, oldestVersion } from '../../../cluster/postgres-version.js';
-import { withSession } from '../../access/ask-server.js';
 import type { Docker } from '../../access/docker.js';
 import { volumeDirectory } from '../../access/image/paths.js';
+import { answerOf, runIn } from '../../access/image/client.js';
+import { postgresCommands } from '../../access/ask-server.js';
 import { inEachDatabase, type Query } from '../../catalog/session.js';
 import { UserError } from '../../lib/errors.js';
 import { required } from '../../lib/shell.js';
@@ -61,17 +62,14 @@ export async function rehearsePause(
 ): Promise<number> {
   const [first] = cluster.nodes;
   if (first === undefined) throw new Error('a cluster has one server at least');
-  const dumpAll = `/usr/lib/postgresql/${oldestVersion}/bin/pg_dumpall`;
-  const options = ['--username=postgres', '--schema-only', '--no-role-passwords', '--no-subscriptions'];
-  const dumped = await docker.exec(container, [...withSession, dumpAll, ...options], { deadline });
+  const dumped = await runIn(docker, container, postgresCommands.dumpSchema(oldestVersion), { deadline });
   const schema = required(dumped, 'the dump of the schema', 'pg_upgrade makes the same, so fix that first');
   const { image, memory, environment } = cluster.server;
   const volumes = [`${first.volume}:${volumeDirectory}:ro`];
   const input = `${Buffer.from(cluster.reloadable).toString('base64')}\n${schema}\n`;
-  const { ok, stdout, problem } = await docker
-    .engineOf(first.volume)
-    .runContainer({ image, memory, environment, volumes, command: ['upgrade', 'rehearse'] }, { input, deadline });
-  if (!ok)
-    throw new UserError(`its rehearsal on a copy of the schema has failed: ${problem.replace(/^.*pgraft-node: /, '')}`);
+  const rehearsal = { image, memory, environment, volumes, command: ['upgrade', 'rehearse'] } as const;
+  const outcome = await docker.engineOf(first.volume).runContainer(rehearsal, { input, deadline });
+  const { ok, stdout, cause } = answerOf(outcome);
+  if (!ok) throw new UserError(`its rehearsal on a copy of the schema has failed: ${cause}`);
   return withRest(Number(stdout) / 1000, (await count(query)).largeObjects);
 }

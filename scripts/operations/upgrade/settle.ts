@@ -3,10 +3,13 @@ import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.
 import { mayBeUpgraded, readDataVersions, type DataVersion } from '../../access/data-versions.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { changeVolume, noImage, serverVolumes, type ServerVolume } from '../../access/server-volumes.js';
+import { decideUpgrade } from '../../access/image/snippets.js';
 import { UserError } from '../../lib/errors.js';
 import { afresh } from '../../lib/one-reading.js';
 import { decide } from './decide.js';
 import type { Tools } from '../shared/tools.js';
+
+type Step = Parameters<typeof decideUpgrade>[0];
 
 /** After `wait`, a server is undone or ready, so the second decision is another. */
 const rounds = 3;
@@ -15,7 +18,7 @@ const rounds = 3;
 export async function settleUpgrade(prefix: string, objects: ClusterObjects, { docker, report }: Tools): Promise<void> {
   if (!mayBeUpgraded(prefix, objects)) return;
   const volumes = serverVolumes(prefix, objects);
-  const runIn = async (servers: readonly DataVersion[], command: string) => {
+  const runIn = async (servers: readonly DataVersion[], command: Step) => {
     const chosen = volumes.filter(({ id }) => servers.some((server) => server.id === id));
     await Promise.all(chosen.map(async (volume) => tell(volume, command, docker)));
   };
@@ -43,8 +46,8 @@ export async function settleUpgrade(prefix: string, objects: ClusterObjects, { d
   throw new UserError('another deploy is upgrading PostgreSQL; run this again when that has ended');
 }
 
-async function tell(server: ServerVolume, command: string, docker: Docker): Promise<void> {
-  const outcome = await changeVolume(server, ['-c', `pgraft-node upgrade ${command}`], docker);
+async function tell(server: ServerVolume, command: Step, docker: Docker): Promise<void> {
+  const outcome = await changeVolume(server, decideUpgrade(command), docker);
   if (outcome?.ok === true) return;
   throw new UserError(`${server.volume}, pgraft-node upgrade ${command}: ${outcome?.problem ?? noImage}; deploy again`);
 }

@@ -5,7 +5,7 @@ import { noCancellation } from '../../../scripts/lib/cancellation.js';
 import { findOwner, readDestination } from '../../../scripts/operations/backups/database/destination.js';
 import { dumpDatabase, findFormerDatabase, type Dump } from '../../../scripts/operations/backups/database/dump.js';
 import { dropUnfinishedCopies, loadCopy } from '../../../scripts/operations/backups/database/load.js';
-import { runSql, type Session } from '../../../scripts/operations/backups/database/programs.js';
+import { runSql, type Session } from '../../../scripts/access/programs.js';
 import { eventually } from '../../support/eventually.js';
 import {
   ensureImageWithPackages,

@@ -7,7 +7,7 @@ import { cut } from '../../../lib/command-line.js';
 import { UserError } from '../../../lib/errors.js';
 import { workerSettingsSql } from './jobs.js';
 import { temporaryName, type Owner } from './load.js';
-import { readRows, type Session } from './programs.js';
+import { readRows, type Session } from '../../../access/programs.js';
 
 export interface Names {
   readonly database: string;

@@ -4,7 +4,8 @@ import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../../a
 import { UserError } from '../../../lib/errors.js';
 import { planDump, type DumpObjects, type DumpPlan } from './dump-plan.js';
 import { stopJobsSql } from './jobs.js';
-import { readRows, runProgram, runSql, type Session } from './programs.js';
+import { readRows, runProgram, runSql, type Session } from '../../../access/programs.js';
+import { volumeDirectory } from '../../../access/image/paths.js';
 import { countRows, isMemberSql, type RowCount } from './row-counts.js';
 
 /** A database as it was. */
@@ -43,7 +44,7 @@ export interface Dump {
   readonly file: string;
 }
 
-const file = '/var/lib/postgresql/database.dump';
+const file = `${volumeDirectory}/database.dump`;
 
 const databasesSql = `
   select datname as name, pg_get_userbyid(datdba) as owner, pg_database_size(d.oid) as bytes, pg_encoding_to_char(encoding) as encoding,

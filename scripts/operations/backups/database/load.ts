@@ -12,7 +12,7 @@ import { noCancellation } from '../../../lib/cancellation.js';
 import { UserError } from '../../../lib/errors.js';
 import type { Dump } from './dump.js';
 import { stopJobsSql } from './jobs.js';
-import { pipePrograms, psql, readRows, runSql, type Session } from './programs.js';
+import { pipePrograms, psql, readRows, runSql, type Session } from '../../../access/programs.js';
 import { countRows, differingCounts } from './row-counts.js';
 
 /** As in pg_hba_conf of images/server/node/configuration.sh. */

@@ -18,7 +18,7 @@ import { selectArchive } from '../select-archive.js';
 import { findOwner, readDestination, type Names } from './destination.js';
 import { dumpDatabase, findFormerDatabase, type Dump } from './dump.js';
 import { dropUnfinishedCopies, loadCopy } from './load.js';
-import type { Session } from './programs.js';
+import type { Session } from '../../../access/programs.js';
 import { expectRoom } from './room.js';
 import { createTemporaryVolume, removeTemporaryServers, withTemporaryServer } from './temporary-server.js';
 import { once } from '../../../lib/once.js';

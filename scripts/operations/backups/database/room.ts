@@ -1,7 +1,8 @@
 /** Whether the disks have room for a copy of a database. A full disk would stop the live one too. */
 import { commandName } from '../../../../base/commands.mjs';
-import { versionInShell } from '../../../../cluster/postgres-version.js';
 import type { Docker } from '../../../access/docker.js';
+import { runIn } from '../../../access/image/client.js';
+import { snippets } from '../../../access/image/snippets.js';
 import { UserError } from '../../../lib/errors.js';
 import { sizeText } from '../../../status/format.js';
 
@@ -16,13 +17,12 @@ export interface Sizes {
 
 /** With less, a primary gives up WAL that waits for the archive (images/server/node/pgraft-archive). */
 const reserve = 2 ** 30;
-const command = ['sh', '-c', `stat --file-system --format '%i %a %S' /var/lib/postgresql/${versionInShell}`];
 
 /** @param servers their containers @throws UserError also when a server cannot be asked */
 export async function expectRoom(docker: Docker, servers: readonly string[], sizes: Sizes): Promise<void> {
   const readings = await Promise.all(
     servers.map(async (container) => {
-      const { ok, stdout, problem } = await docker.exec(container, command, { deadline: 30_000 });
+      const { ok, stdout, problem } = await runIn(docker, container, snippets.freeSpace, { deadline: 30_000 });
       if (!ok)
         throw new UserError(
           `the free space of ${container} is not known (${problem}); run this again when ${commandName('status')} shows every server`,

@@ -1,5 +1,5 @@
 /** Whether a copy has the rows of its source. */
-import { readRows, type Session } from './programs.js';
+import { readRows, type Session } from '../../../access/programs.js';
 
 export interface RowCount {
   readonly name: string;

@@ -8,7 +8,8 @@ import { systemClock } from '../../../lib/clock.js';
 import { UserError } from '../../../lib/errors.js';
 import { found, notYet, waitUntil } from '../../../lib/wait.js';
 import type { RestoreDataOptions } from '../restore-data.js';
-import type { Session } from './programs.js';
+import type { Session } from '../../../access/programs.js';
+import { restoredSocket, volumeDirectory } from '../../../access/image/paths.js';
 
 /** Not the cluster's label: a deploy would take the volume for one of a server. */
 const labelOf = (prefix: string) => `pgraft.database-restore=${prefix}`;
@@ -28,8 +29,8 @@ export async function withTemporaryServer<T>(
   await engine.open();
   const container = {
     image: server.image,
-    command: ['serve-restored'],
-    volumes: [`${volume}:/var/lib/postgresql`],
+    command: ['serve-restored'] as const,
+    volumes: [`${volume}:${volumeDirectory}`],
     environment: server.environment.filter((variable) => variable.startsWith('PGRAFT_PRELOAD_LIBRARIES=')),
   };
   const child = engine.spawn(runArguments(container), { detached: true });
@@ -43,7 +44,7 @@ export async function withTemporaryServer<T>(
   try {
     // not cut short: a container that Docker creates after the cleanup would get a new volume of that name
     const id = await started();
-    return await work({ engine, container: id, socket: '/var/run/postgresql/restore', end });
+    return await work({ engine, container: id, socket: restoredSocket, end });
   } finally {
     child.stdin.end();
     child.stdout.resume();

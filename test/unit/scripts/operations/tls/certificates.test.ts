@@ -17,7 +17,7 @@ import { companyCertificate, issued, writeIdentity } from '../../../../support/c
 import { declared, newHome, World } from './world.js';
 
 const { askStore } = vi.hoisted(() => ({ askStore: vi.fn() }));
-vi.mock('../../../../../scripts/operations/backups/restore-source.js', () => ({ askStore }));
+vi.mock('../../../../../scripts/operations/backups/restore-data.js', () => ({ askStore }));
 
 const printed = ['127.0.0.1', 'pgraft-primary', 'pgraft-replica1', 'pgraft-replica2', 'pgraft-ro', 'pgraft-rw'];
 let home: string;

@@ -1,7 +1,7 @@
 /** The session through which a deploy attends the upgrade of one server (images/server/node/upgrade-session.sh). */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import type { Docker } from '../../access/docker.js';
+import type { Docker } from '../docker.js';
 import { UserError } from '../../lib/errors.js';
 
 /** Milliseconds. The server gives up after 30 s of silence. */

@@ -1,8 +1,8 @@
 /** PostgreSQL's client programs, run inside a server's container. The temporary server has no other way in. */
-import type { Engine } from '../../../access/engine.js';
-import { sessionSettings } from '../../../access/sql.js';
-import { waitForExit } from '../../../lib/command.js';
-import { UserError } from '../../../lib/errors.js';
+import type { Engine } from './engine.js';
+import { sessionSettings } from './sql.js';
+import { waitForExit } from '../lib/command.js';
+import { UserError } from '../lib/errors.js';
 
 export interface Session {
   readonly engine: Engine;

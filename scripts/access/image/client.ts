@@ -1,0 +1,71 @@
+/** Runs the commands of our images, and reads their answers. docs/internals/interfaces.md describes both. */
+import type { Companion } from '../../../cluster/image-tag.js';
+import { onlyReading } from '../../lib/one-reading.js';
+import type { DockerOutcome } from '../docker-errors.js';
+import type { Docker } from '../docker.js';
+import { codeFor, releasedWordings } from './released-wordings.js';
+
+/** Of `pgraft-node`, in a server's container. `copy-anew` is the one name of `reinit` that all releases know. */
+export type NodeCommand =
+  | readonly ['state' | 'position' | 'configure' | 'settings' | 'tls' | 'raft-key' | 'initialize' | 'lower' | 'forget']
+  | readonly ['backups' | 'backup-settings' | 'try-backups' | 'verify-archive' | 'store-passwords' | 'keep-passwords']
+  | readonly ['access', 'set' | 'close']
+  | readonly ['follow', 'set' | 'poll' | 'status']
+  | readonly ['promotion', 'hold' | 'resume' | 'find-drop' | 'end' | 'seed' | 'join', ...string[]]
+  | readonly ['demotion', 'check' | 'stop' | 'archive' | 'lift', ...string[]]
+  | readonly ['backup' | 'rehearsed' | 'sizing' | 'clone' | 'copy-anew' | 'recover', ...string[]];
+
+/** Of `pgraft-node`, in a container of its own. */
+export type TemporaryCommand =
+  | readonly ['state' | 'try-settings' | 'try-tls' | 'try-backups' | 'restore' | 'serve-restored']
+  | readonly ['list-archive' | 'list-passwords']
+  | readonly ['upgrade', 'rehearse'];
+
+export type PoolerCommand =
+  | readonly ['state' | 'access' | 'console' | 'reconnect' | 'release']
+  | readonly ['hold' | 'backends' | 'spare', ...string[]];
+
+export interface Command {
+  readonly words: readonly string[];
+  /** It changes nothing that a pass has read (lib/one-reading.ts). @default false */
+  readonly onlyReads?: boolean;
+}
+
+const reading = ['state', 'position', 'backups', 'follow status', 'demotion check', 'console', 'backends'];
+
+function commandOf(program: 'node' | Companion, words: readonly string[]): Command {
+  const onlyReads = reading.some((one) => `${words.join(' ')} `.startsWith(`${one} `));
+  return { words: [`pgraft-${program}`, ...words], onlyReads };
+}
+
+export const ofNode = (...words: NodeCommand) => commandOf('node', words);
+export const ofPooler = (...words: PoolerCommand) => commandOf('pooler', words);
+export const ofCompanion = (companion: Companion, word: 'state' | 'configure' | 'tls') => commandOf(companion, [word]);
+
+export interface ImageAnswer extends DockerOutcome {
+  /** What the image has said last, without the name of its program; all of `problem` if it has said nothing. */
+  readonly cause: string;
+  /** Decide by this, never by the words. @default - no failure that a program tells apart */
+  readonly code?: keyof typeof releasedWordings | undefined;
+}
+
+/** @throws UnreachableError only when the engine itself does not answer */
+export async function runIn(
+  docker: Pick<Docker, 'exec'>,
+  container: string,
+  { words, onlyReads = false }: Command,
+  options: Parameters<Docker['exec']>[2],
+): Promise<ImageAnswer> {
+  const send = async () => docker.exec(container, words, options);
+  return answerOf(await (onlyReads ? onlyReading(send) : send()));
+}
+
+const codeLine = /(?<=^|; )pgraft-code: ([a-z-]+); /g;
+
+export function answerOf(outcome: DockerOutcome): ImageAnswer {
+  const given = [...outcome.problem.matchAll(codeLine)].at(-1)?.[1];
+  const problem = outcome.problem.replace(codeLine, '');
+  const codes = Object.keys(releasedWordings) as (keyof typeof releasedWordings)[];
+  const code = given === undefined ? codeFor(releasedWordings, problem) : codes.find((one) => one === given);
+  return { ...outcome, problem, cause: problem.replace(/^(.*; )?pgraft-(node|pooler|exporter): /, ''), code };
+}

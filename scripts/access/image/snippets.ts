@@ -1,0 +1,44 @@
+/** The commands for runIn() that are none of an image's own, and yet know what it has where. They work with every release. */
+import { versionInShell } from '../../../cluster/postgres-version.js';
+import type { Command } from './client.js';
+import { protectionMarker, recordFile, reinitRequest, volumeDirectory } from './paths.js';
+
+const reads = (...words: string[]): Command => ({ words, onlyReads: true });
+const changes = (...words: string[]): Command => ({ words });
+
+/** `pgraft-node configure` refuses to replace a secret, so this uses its functions and its lock. */
+const replaceFiles = `source "$(command -v pgraft-node)"
+  declare -A given=()
+  read_settings given
+  exec {lock}<"$cluster_dir"
+  flock -w 10 "$lock" || fail "pgraft-node configure has not finished in 10 s"
+  for key in "\${!given[@]}"; do write_checked "\${secret_files[$key]}" "\${given[$key]}"$'\\n'; done`;
+
+const touchOperation = `touch /dev/shm/pgraft-node.operation; grep -qs '"preferredPrimary"' "$1" && echo yes || echo no`;
+const versionDirectory = `${volumeDirectory}/${versionInShell}`;
+const linkedWal = `find ${versionDirectory}/main/pg_wal -ignore_readdir_race -maxdepth 1 -type f -links +1 -printf '%f '`;
+const packages =
+  "dpkg-query --show --showformat='${db:Status-Status} ${Package} ${Version}\\n' | sed -n 's/^installed //p'";
+
+export const snippets = {
+  file: (path: string) => reads('cat', path),
+  replaceSecrets: changes('bash', '-c', replaceFiles),
+  openArchive: changes('bash', '-c', 'source "$(command -v pgraft-node)"; ! has_store || open_archive'),
+  annotateBackup: (backup: string, note: string) =>
+    changes('pgbackrest', '--stanza=pgraft', `--set=${backup}`, `--annotation=${note}`, 'annotate'),
+  protect: (isOn: boolean) => changes(...(isOn ? ['touch'] : ['rm', '--force']), protectionMarker),
+  /** No reading has that file. Prints whether the applied declaration has a preference. */
+  noteOperation: reads('sh', '-c', touchOperation, 'sh', recordFile('declaration')),
+  hasReinitBegun: reads('sh', '-c', `test -e ${reinitRequest} || echo begun`),
+  /** Prints the id of the disk, its free blocks, and their size. */
+  freeSpace: reads('sh', '-c', `stat --file-system --format '%i %a %S' ${versionDirectory}`),
+  linkedWal: reads('sh', '-c', linkedWal),
+  /** Prints `<package> <version>` for each. */
+  packages: reads('sh', '-c', packages),
+  filesOf: (names: readonly string[]) => reads('dpkg-query', '--listfiles', ...names),
+  /** In a pooler. One command, because that is what takes the time. */
+  poolerStateAndPassword: reads('sh', '-c', 'pgraft-pooler state && cat /var/lib/pgraft-pooler/pgpass'),
+};
+
+/** For changeVolume(). */
+export const decideUpgrade = (step: 'abandon' | 'commit' | 'undo') => ['-c', `pgraft-node upgrade ${step}`];
