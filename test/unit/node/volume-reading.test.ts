@@ -1,0 +1,92 @@
+/** The reading of a volume, by a real bash and the image's own scripts. */
+import { spawnSync } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { failureOf } from '../../../scripts/access/docker-errors.js';
+import type { Docker } from '../../../scripts/access/docker.js';
+import { volumeDirectory } from '../../../scripts/access/image/paths.js';
+import { readPart, together } from '../../../scripts/access/image/volume-reading.js';
+import { withOneReading } from '../../../scripts/lib/one-reading.js';
+import { outcomeOf } from '../../../scripts/lib/shell.js';
+import { NodeShell, script, volume } from './node-shell.js';
+
+const deadline = 60_000;
+let node: NodeShell;
+let commands: number;
+
+beforeEach(() => {
+  node = new NodeShell();
+  commands = 0;
+  node.provision();
+  node.wholeNode();
+  node.write(`${volume}/cluster/version`, '0.2.0\n');
+  node.write(`${volume}/cluster/protected`, '');
+  node.write(`${volume}/cluster/records/site.json`, `{"value":"it's 100%s"}`);
+  node.program('psql', `echo '{"isStandby":false,"verifiers":{}}'`);
+  symlinkSync(script, join(node.root, 'bin/pgraft-node'));
+});
+
+afterEach(() => {
+  node.dispose();
+});
+
+/** Runs each command with the volume under the node's root. @param arriving what is left of its output */
+function dockerOf(arriving = (output: string) => output): Docker {
+  const rooted = (text: string) => text.replaceAll(volumeDirectory, `${node.root}${volumeDirectory}`);
+  const env = {
+    PATH: `${node.root}/bin:${process.env['PATH'] ?? ''}`,
+    PGRAFT_ROOT: node.root,
+    PG_MAJOR: '17',
+    SHLVL: '1',
+  };
+  const exec: Docker['exec'] = async (_, [program = '', ...args], { input = '' }) => {
+    commands += 1;
+    const options = { input: rooted(input), env, encoding: 'utf8', timeout: deadline } as const;
+    const { status, signal, stdout, stderr } = spawnSync(program, args.map(rooted), options);
+    const ended = { exitCode: status, signal, stdout: arriving(stdout), stderr, duration: 0 };
+    const failure = failureOf(ended);
+    return Promise.resolve({ ...outcomeOf(ended, program, deadline), ...(failure && { failure }) });
+  };
+  return { exec } as Docker;
+}
+
+async function readAll(docker = dockerOf()) {
+  const read = together.map(async (part) => [part, await readPart(docker, 'server', part, { deadline })] as const);
+  return Object.fromEntries(await Promise.all(read));
+}
+
+async function expectAsSingly() {
+  const inPass = await withOneReading(readAll);
+  expect(commands).toBe(1);
+  expect(inPass).toEqual(await readAll());
+  expect(commands).toBe(1 + together.length);
+  return inPass;
+}
+
+it('gives all parts by one command, also those after one that fails', async () => {
+  expect(await expectAsSingly()).toMatchObject({
+    records: { ok: true, stdout: `configured\n{"value":"it's 100%s"}\n` },
+    version: { ok: true, stdout: '0.2.0\n' },
+    dataVersion: { ok: true, stdout: 'old\n' },
+    protection: { ok: true, stdout: 'protected\n' },
+    backupSettings: { ok: false, code: 'no-backups', problem: 'pgraft-node: this node has no backup settings' },
+    tls: { ok: true },
+    access: { ok: true },
+    secretsAndVerifiers: { ok: true, stdout: expect.stringMatching(/^raft\.key [^]*^roles \w/m) as unknown },
+  });
+});
+
+it('keeps the NUL bytes of a damaged file', async () => {
+  node.write(`${volume}/cluster/version`, '0.\0\0\0');
+  node.write(`${volume}/cluster/records/site.json`, Buffer.alloc(16));
+  expect(await expectAsSingly()).toMatchObject({ version: { ok: true, stdout: '0.\0\0\0' } });
+});
+
+it('takes no part for empty that an answer has lost', async () => {
+  const cut = dockerOf((output) => output.slice(0, output.indexOf('protected') + 'prot'.length));
+  const parts = await withOneReading(async () => readAll(cut));
+  expect(parts['version']).toMatchObject({ ok: true, stdout: '0.2.0\n' });
+  for (const part of together.slice(together.indexOf('protection')))
+    expect(parts[part], part).toMatchObject({ ok: false, stdout: '', failure: 'unanswered' });
+});
