@@ -106,7 +106,7 @@ is_primary() {
 }
 
 expect_backup_server() {
-  has_store || fail "this server has no backup settings; set backup, then deploy"
+  has_store || fail_as no-backups "this server has no backup settings; set backup, then deploy"
   is_primary || fail "this server is not the primary, which makes the backups"
 }
 
@@ -130,7 +130,13 @@ open_archive() {
     [[ "$output" == *'unable to acquire lock'* ]] || break
     tick 0.5
   done
-  fail "the backup store cannot be used: $(store_problem "$output")"
+  fail_backup "the backup store cannot be used: $(store_problem "$output")" "$output"
+}
+
+# fail_backup <message> <output of pgBackRest>
+fail_backup() {
+  [[ "$2" != *'unable to acquire lock'* ]] || fail_as backup-running "$1"
+  fail "$1"
 }
 
 store_command() {
@@ -157,7 +163,7 @@ store_problem() {
 
 # command_backups: prints pgBackRest's `info` as JSON.
 command_backups() {
-  has_store || fail "this server has no backup settings; set backup, then deploy"
+  has_store || fail_as no-backups "this server has no backup settings; set backup, then deploy"
   archive_info
 }
 
@@ -192,7 +198,7 @@ take_backup() {
   open_archive
   ! needs_full_backup || kind=full
   checkpoint_after_promotion
-  output="$(rest_return && run_backup --type="$kind" "$start")" || fail "the backup failed: $(backup_problem $? "$output")"
+  output="$(rest_return && run_backup --type="$kind" "$start")" || fail_backup "the backup failed: $(backup_problem $? "$output")" "$output"
   rm -f "$backup_failure_file"
   refresh_archive
 }

@@ -6,7 +6,7 @@ readonly demoted_file="$cluster_dir/demoted"
 
 command_demotion() {
   case "$1 $#" in
-    'check 1') has_store || fail "this server has no backup settings; set backup, then deploy" ;;
+    'check 1') has_store || fail_as no-backups "this server has no backup settings; set backup, then deploy" ;;
     'stop 2') stop_demoted "$2" ;;
     'archive 4') archive_demoted "$2" "$3" "$4" ;;
     'lift 1') durable_remove "$demoted_file" ;;

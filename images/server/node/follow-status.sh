@@ -38,6 +38,10 @@ read_follow_status() {
   [[ "$problem" != 'WAL segment '*@('is missing'*|'is damaged') ]] || problem+='; after the next backup of its source, npm run follow -- --again restores it'
   [[ -z "$newer" ]] || problem="its source has begun archive $newer; npm run follow replaces the data here with that of the new archive"
   facts[problem]="$problem"
+  case "$problem" in
+    'WAL segment '*) facts[code]='bad-segment' ;;
+    'the archive '*) facts[code]='store-unread' ;;
+  esac
 }
 
 # oldest_unreplayed: prints its time in the store. The WAL of the segment with the caller's `position` may end there.

@@ -12,6 +12,13 @@ fail() {
   exit 1
 }
 
+# fail_as <code> '<cause>; <fix>': for a failure that a program tells apart (docs/internals/interfaces.md). The code comes
+# first, because the last line is read as the error.
+fail_as() {
+  printf 'pgraft-code: %s\n' "$1" >&2
+  fail "$2"
+}
+
 # note '<sentence>': logs progress.
 note() {
   printf '%(%F %T %Z)T pgraft-node: %s\n' -1 "$1" >&2

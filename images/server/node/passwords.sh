@@ -11,7 +11,7 @@ readonly password_file_name='^password-[0-9a-f]{32}-[0-9a-f]{32}$'
 command_store_passwords() {
   local -a given
   mapfile -t given
-  has_store || fail "this server has no backup settings; set backup, then deploy"
+  has_store || fail_as no-backups "this server has no backup settings; set backup, then deploy"
   store_passwords "${given[@]}"
 }
 

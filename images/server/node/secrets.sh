@@ -47,7 +47,7 @@ read_settings() {
 # stored one, unless either is a placeholder.
 check_secrets() {
   local -n wanted="$1"
-  local key present damaged
+  local key present damaged other
   damaged="$(damaged_files)"
   for key in "${!secret_files[@]}"; do
     present="$(read_line "${secret_files[$key]}")"
@@ -61,7 +61,12 @@ check_secrets() {
       continue
     fi
     if [[ -n "$present" && -n "${wanted[$key]:-}" ]] && ! holds_secret "$key" "${wanted[$key]}"; then
-      fail "another '$key' is in use here, so this volume belongs to another cluster; use the first one, or remove the volume if its data may go"
+      other="another '$key' is in use here, so this volume belongs to another cluster; use the first one, or remove the volume if its data may go"
+      case "$key" in
+        application_password) fail_as other-app-password "$other" ;;
+        superuser_password) fail_as other-superuser-password "$other" ;;
+        *) fail "$other" ;;
+      esac
     fi
   done
 }
@@ -163,7 +168,7 @@ command_secret() {
   local path
   case "$1" in
     backup)
-      has_store || fail "this node has no backup settings"
+      has_store || fail_as no-backups "this node has no backup settings"
       sed '1d; s/^#//' "$store_file"
       [[ ! -f "$store_certificate_file" ]] || printf 'certificate=%s\n' "$(base64 -w 0 "$store_certificate_file")"
       return
@@ -174,7 +179,7 @@ command_secret() {
       ;;
     raft) path="${secret_files[raft_key]}" ;;
     superuser | replication | application) path="${secret_files[${1}_password]}" ;;
-    *) fail "unknown secret '$1'; use superuser, replication, application, raft, backup or tls" ;;
+    *) fail_as unsupported "unknown secret '$1'; use superuser, replication, application, raft, backup or tls" ;;
   esac
   [[ -s "$path" ]] || fail "this node has no $1 secret yet; run pgraft-node configure"
   if [[ "$1" == raft ]]; then

@@ -105,7 +105,7 @@ is_tls_damaged() {
 
 # print_tls: damaged state is an error, because no output would mean that the cluster has no authority.
 print_tls() {
-  ! is_tls_damaged || fail "the TLS state of this server is damaged or gone; run npm start, which sends it again"
+  ! is_tls_damaged || fail_as tls-damaged "the TLS state of this server is damaged or gone; run npm start, which sends it again"
   [[ ! -f "$tls_file" ]] || cat "$tls_file"
 }
 

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 #
-# A deploy attends an upgrade through one session in each server (scripts/operations/upgrade/session.ts). Each line of
+# A deploy attends an upgrade through one session in each server (scripts/access/image/upgrade-session.ts). Each line of
 # standard input is a step, and is answered by `ok <output>` or `failed <cause>`. The line `ping` gets no answer. When the
 # input ends or falls silent, the upgrade is undone, unless this server is ready or has committed.
 

@@ -265,7 +265,10 @@ describe('the pooler and a power cut', () => {
 
   it.each(stored)('says that it is not configured when %s is empty, and takes a new configuration', async (empty) => {
     for (const name of stored) writeFileSync(join(home(), name), name === empty ? '' : 'one\n');
-    expect(order('state')).toMatchObject({ status: 1, stderr: 'pgraft-pooler: it is not configured\n' });
+    expect(order('state')).toMatchObject({
+      status: 1,
+      stderr: 'pgraft-code: not-configured\npgraft-pooler: it is not configured\n',
+    });
     await start('primary');
     says('two', 'primary');
     await seesState('target=two\nheld=no\n');

@@ -20,7 +20,7 @@
 #include "server/role_steps.h"
 #include "server/settings.h"
 
-/* The holder of the cluster's lock touches it (scripts/operations/leader/rest-return.ts), and a backup locks it. */
+/* The holder of the cluster's lock touches it (scripts/access/image/snippets.ts), and a backup locks it. */
 #define OPERATION_FILE	  "/dev/shm/pgraft-node.operation"
 #define OPERATION_SECONDS 45
 
