@@ -7,6 +7,7 @@ import { portsInside, type Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
 import { deadlineOn, type Engine } from './engine.js';
+import { compiledWordings } from './image/released-wordings.js';
 import { logInAt } from './sql.js';
 
 /** After a login at a server has failed, PgBouncer repeats that error to the next client, and only then tries again. */
@@ -52,7 +53,7 @@ export async function whyNoSession(
   deadline: number,
 ): Promise<string | undefined> {
   const why = await whyNoLogin(engine, endpoint, password, deadline);
-  if (why?.endsWith("is outside the cluster's allowFrom") !== true) return why;
+  if (!compiledWordings['outside-allow-from'].test(why ?? '')) return why;
   return whyNoLogin(engine, { container, host: '127.0.0.1', port: portsInside.session }, password, insideDeadline);
 }
 

@@ -1,17 +1,15 @@
 /** The report replicas on the status page (safety.md R44). Pure. */
 import { commandName } from '../../base/commands.mjs';
 import { reportReplicasAmong } from '../../cluster/report-replicas.js';
+import { compiledWordings } from '../access/image/released-wordings.js';
 import { isReportReplica, primaryOf, type ClusterView, type NodeView, type SettingDifference } from '../access/view.js';
-
-/** The beginning of PGRAFT_REPORTS_MESSAGE of the extension. */
-const waitingMessage = 'replay waits for a query';
 
 /** Those of report_settings() in images/server/node/configuration.sh. */
 const ownSettings = ['pgraft.report_replica', 'max_standby_streaming_delay', 'max_standby_archive_delay'];
 
 /** It does not stream, because it lets a query finish. That is its purpose, and no problem. */
 export function awaitsReports({ raft }: NodeView): boolean {
-  return raft.available && raft.message?.startsWith(waitingMessage) === true;
+  return raft.available && compiledWordings['awaits-reports'].test(raft.message ?? '');
 }
 
 /** For the Failover block. */

@@ -2,7 +2,12 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { followWordings, reasonWordings, releasedWordings } from '../../scripts/access/image/released-wordings.js';
+import {
+  compiledWordings,
+  followWordings,
+  reasonWordings,
+  releasedWordings,
+} from '../../scripts/access/image/released-wordings.js';
 
 const releases = ['19e392f', '1c339b6', '7b03924', 'f393f428'] as const;
 
@@ -42,5 +47,20 @@ describe.each(releases)('the images of release %s', (release) => {
       says.source.split(/\|(?![^(]*\))/).filter((one) => !texts.some((text) => new RegExp(one).test(text))),
     );
     expect(lacking).toEqual([]);
+  });
+});
+
+describe.each([
+  ['release f393f428', ['f393f428']],
+  ['today', []],
+])('the programs in C of %s', (_, revision) => {
+  it.each([
+    // the fields of an error for the client end with %c
+    ['outside-allow-from', 'images/pooler/relay/admission.c', /%cM(.+?)%c/],
+    ['awaits-reports', 'images/server/pgraft/server/role_steps.h', /#define PGRAFT_REPORTS_MESSAGE\s+"(.+)"/],
+  ] as const)('have the wording of %s', (code, file, message) => {
+    const args = ['grep', '-h', '', ...revision, '--', file];
+    const source = execFileSync('git', args, { cwd: join(import.meta.dirname, '../..'), encoding: 'utf8' });
+    expect(message.exec(source)?.[1]).toMatch(compiledWordings[code]);
   });
 });

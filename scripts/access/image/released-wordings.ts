@@ -23,6 +23,14 @@ export const reasonWordings = [
   { reason: 'searching', says: /\b(looks|waits) for (the|a) confirmed primary\b/, phases: ['rejoining', 'waiting'] },
 ] as const;
 
+/** The programs in C give no codes in today's images either. */
+export const compiledWordings = {
+  /** The error of a login at the session address (images/pooler/relay/admission.c). */
+  'outside-allow-from': /is outside the cluster's allowFrom$/,
+  /** The message of pgraft_get_cluster_status() (PGRAFT_REPORTS_MESSAGE). */
+  'awaits-reports': /^replay waits for a query/,
+} as const;
+
 export function codeFor<Code extends string>(wordings: Record<Code, RegExp>, message: string): Code | undefined {
   return (Object.keys(wordings) as Code[]).find((code) => wordings[code].test(message));
 }
