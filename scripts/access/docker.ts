@@ -193,6 +193,12 @@ export async function answeringObjects(prefix: string, docker: Docker): Promise<
   throw new UnreachableError(unreachable.map(({ problem }) => problem).join('; '));
 }
 
+/** The names of the servers that run on the machines that answer. @throws as answeringObjects() */
+export async function runningServers(prefix: string, docker: Docker): Promise<string[]> {
+  const { containers } = await answeringObjects(prefix, docker);
+  return containers.filter(({ status }) => status === 'running').map(({ container }) => container);
+}
+
 /** `docker` without the engines that did not answer for `objects`. What it does not find may be on those. */
 export function answering(docker: Docker, { machines }: Pick<ClusterObjects, 'machines'>): Docker {
   if (machines === undefined) return docker;

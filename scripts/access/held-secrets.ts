@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { volumeDirectory } from './image/paths.js';
 import type { RecordKind } from './server-records.js';
 import { asSuperuser, sessionOptions } from './sql.js';
+import { orUndefined } from '../lib/errors.js';
 
 /** In `cluster/` of the volume. */
 const files = {
@@ -110,9 +111,5 @@ export function parseHeld(container: string, output: string): HeldSecrets {
 }
 
 function parseJson<T>(schema: z.ZodType<T>, text = ''): T | undefined {
-  try {
-    return schema.parse(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => schema.parse(JSON.parse(text)));
 }

@@ -3,9 +3,9 @@ import * as z from 'zod';
 import { accessPolicySchema, noRules, type AccessPolicy } from '../../cluster/access.js';
 import { commandName } from '../../base/commands.mjs';
 import { UserError } from '../lib/errors.js';
-import { answeringObjects, type Docker } from './docker.js';
-import { UnreachableError } from './docker-errors.js';
+import { runningServers, type Docker } from './docker.js';
 import { readPart } from './image/volume-reading.js';
+import { attempt } from './server-volumes.js';
 
 const storedSchema = z.object({ revision: z.int(), policy: accessPolicySchema });
 
@@ -54,25 +54,18 @@ export async function askAccess(
 
 /** The policy in force. @throws UserError when no server tells */
 export async function readAccess(prefix: string, docker: Docker): Promise<AccessPolicy> {
-  const { containers } = await answeringObjects(prefix, docker);
-  const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-  const { held, silent, newest } = await askAccess(running, docker, true);
+  const { held, silent, newest } = await askAccess(await runningServers(prefix, docker), docker, true);
   if (held.length > 0) return newest?.policy ?? noRules;
   const cause = silent.join('; ') || 'none runs';
   throw new UserError(`no server tells its access rules (${cause}); ${commandName('status')} tells why`);
 }
 
 async function ask(container: string, docker: Docker, end: AbortSignal): Promise<HeldAccess | string> {
-  try {
-    const options = { deadline: deadlines.answer, end };
-    const { ok, stdout, problem, code } = await readPart(docker, container, 'access', options);
-    if (!ok && code !== 'unsupported') return `${container}: ${problem}`;
-    const text = stdout.replace(/^closed\n/, '');
-    const json = /^policy=(.+)$/m.exec(text)?.[1];
-    const stored = json === undefined ? undefined : storedSchema.parse(JSON.parse(json));
-    return { container, text, stored, isClosed: text !== stdout };
-  } catch (error) {
-    if (error instanceof UnreachableError) return `${container}: ${error.message}`;
-    throw error;
-  }
+  const options = { deadline: deadlines.answer, end };
+  const { ok, stdout, problem, code } = await attempt(readPart(docker, container, 'access', options));
+  if (!ok && code !== 'unsupported') return `${container}: ${problem}`;
+  const text = stdout.replace(/^closed\n/, '');
+  const json = /^policy=(.+)$/m.exec(text)?.[1];
+  const stored = json === undefined ? undefined : storedSchema.parse(JSON.parse(json));
+  return { container, text, stored, isClosed: text !== stdout };
 }

@@ -7,6 +7,7 @@ import { volumeDirectory } from './image/paths.js';
 import { overflowedJson, overflowedSchema } from './overflowed.js';
 import { slotHasItsWal } from './slot-wal.js';
 import { onlyReading } from '../lib/one-reading.js';
+import { orUndefined } from '../lib/errors.js';
 
 const schema = z.object({
   standby: z.boolean(),
@@ -124,9 +125,8 @@ export async function readServerFacts(
   // a reload changes nothing in the volume
   const answer = await onlyReading(async () => askServer(docker, container, `${script.join('\n')}\n`));
   if (!answer.ok) return answer;
-  try {
-    return { ok: true, value: schema.parse(JSON.parse(answer.value)) };
-  } catch {
-    return { ok: false, down: false, problem: 'its answer could not be read' };
-  }
+  const value = orUndefined(() => schema.parse(JSON.parse(answer.value)));
+  return value === undefined
+    ? { ok: false, down: false, problem: 'its answer could not be read' }
+    : { ok: true, value };
 }

@@ -9,7 +9,7 @@
 import * as z from 'zod';
 import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
-import { UserError } from '../lib/errors.js';
+import { UserError, orUndefined } from '../lib/errors.js';
 import type { DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
 import { recordFile } from './image/paths.js';
@@ -203,11 +203,7 @@ async function read(
 
 /** A damaged copy counts as missing, so that the next write or spread replaces it. */
 function parseCopy(line: string): Copy[] {
-  try {
-    return [copy.parse(JSON.parse(line))];
-  } catch {
-    return [];
-  }
+  return orUndefined(() => [copy.parse(JSON.parse(line))]) ?? [];
 }
 
 async function distribute(found: Survey, copies: readonly Copy[], docker: Docker): Promise<void> {

@@ -2,10 +2,11 @@
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { certificatesIn, newestOf, pemOf } from '../../cluster/certificates.js';
 import { readServerLines, readTls, stageOf, stages, writeTls, type TlsState } from '../state/tls-state.js';
-import { answeringObjects, type Docker } from './docker.js';
-import { isUnanswered, UnreachableError } from './docker-errors.js';
+import { runningServers, type Docker } from './docker.js';
+import { isUnanswered } from './docker-errors.js';
 import { readPart } from './image/volume-reading.js';
 import { servedCertificate } from './served-certificate.js';
+import { attempt } from './server-volumes.js';
 
 export interface FoundTls {
   /** Undefined if neither a server that answered nor this machine has any. */
@@ -60,25 +61,15 @@ export async function mayHaveTls(prefix: string, docker: Docker, endpoints: read
   return shown.length === 0 || shown.some((certificate) => certificate !== undefined);
 }
 
-async function runningServers(prefix: string, docker: Docker): Promise<string[]> {
-  const { containers } = await answeringObjects(prefix, docker);
-  return containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-}
-
 async function ask(server: string, docker: Docker, deadline: number): Promise<Answer> {
-  try {
-    const outcome = await readPart(docker, server, 'tls', { deadline });
-    const { ok, stdout, problem, failure, code } = outcome;
-    if (failure !== undefined || isUnanswered(outcome)) return { silent: `${server}: ${problem}` };
-    if (code === 'unsupported') return 'none';
-    if (!ok) return code === 'tls-damaged' ? 'damaged' : { silent: `${server}: ${problem}` };
-    if (stdout.trim() === '') return 'none';
-    const state = readServerLines(stdout);
-    return state === undefined ? 'damaged' : { state };
-  } catch (error) {
-    if (error instanceof UnreachableError) return { silent: `${server}: ${error.message}` };
-    throw error;
-  }
+  const outcome = await attempt(readPart(docker, server, 'tls', { deadline }));
+  const { ok, stdout, problem, failure, code } = outcome;
+  if (failure !== undefined || isUnanswered(outcome)) return { silent: `${server}: ${problem}` };
+  if (code === 'unsupported') return 'none';
+  if (!ok) return code === 'tls-damaged' ? 'damaged' : { silent: `${server}: ${problem}` };
+  if (stdout.trim() === '') return 'none';
+  const state = readServerLines(stdout);
+  return state === undefined ? 'damaged' : { state };
 }
 
 /** Servers differ after an interrupted change. The newest certificate counts, and the stage that all have reached. */

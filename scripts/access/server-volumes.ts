@@ -8,6 +8,7 @@ import { answeringObjects, type ClusterObjects, type Container, type Docker } fr
 import type { Engine } from './engine.js';
 import { volumeDirectory } from './image/paths.js';
 import { partCommands, readPart, type Part } from './image/volume-reading.js';
+import type { ImageAnswer } from './image/client.js';
 
 /** Milliseconds. A server that hangs must not hold up a switchover for long. */
 const deadlines = { running: 15_000, temporary: 60_000 };
@@ -92,7 +93,7 @@ async function orTemporary(
 }
 
 /** A machine that dies after the listing is one server less, like one that was silent before. */
-export async function attempt(command: Promise<DockerOutcome | undefined>): Promise<DockerOutcome> {
+export async function attempt(command: Promise<DockerOutcome | undefined>): Promise<Omit<ImageAnswer, 'cause'>> {
   const notRun = { ok: false, stdout: '', failure: 'unanswered' } as const;
   try {
     return (await command) ?? { ...notRun, problem: noImage };

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Machine } from '../../cluster/hosts.js';
-import { codeOf, messageOf } from '../lib/errors.js';
+import { codeOf, messageOf, orUndefined } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { isCrowded, loginSetupFor, type LoginSetup } from './ssh-command.js';
 
@@ -82,11 +82,7 @@ function ownStatus(path: string) {
 }
 
 function targetOf(link: string): string | undefined {
-  try {
-    return ownStatus(link) && readlinkSync(link);
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => ownStatus(link) && readlinkSync(link));
 }
 
 /** Waits for a login that is under way. Removes the link of a connection that has ended. */

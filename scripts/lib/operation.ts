@@ -6,7 +6,7 @@ import { existsSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
 import { claimLock, holderOf, ownerOf, withLockOrFail } from '../../base/lock.mjs';
-import { UserError } from './errors.js';
+import { UserError, orUndefined } from './errors.js';
 import { clusterDirectory, makePrivateDirectory, projectDirectory } from './paths.js';
 import { actionOf, ancestors, runningTerraform, type Describe } from './processes.mjs';
 import { openRollingUpdateLock } from './rolling-update-lock.js';
@@ -129,11 +129,7 @@ export function terraformWithin(
 }
 
 function directoryOf(pid: number): string | undefined {
-  try {
-    return readlinkSync(`/proc/${pid}/cwd`);
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => readlinkSync(`/proc/${pid}/cwd`));
 }
 
 /** The error for a command that finds another operation running. */

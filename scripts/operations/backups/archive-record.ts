@@ -15,7 +15,7 @@ import { writePrivateFile } from '../../lib/paths.js';
 import { openReport, type Report } from '../../lib/report.js';
 import { disputedArchives, mergeArchives } from '../../state/merge-archives.js';
 import { isUnanswered } from '../../access/docker-errors.js';
-import { answeringObjects, type Docker } from '../../access/docker.js';
+import { runningServers, type Docker } from '../../access/docker.js';
 import { readPart } from '../../access/image/volume-reading.js';
 import { readServerRecords, RecordsUnansweredError, updateServerRecord } from '../../access/server-records.js';
 import { saveFollowedKeys } from './followed-keys.js';
@@ -40,11 +40,7 @@ interface Usage {
 
 /** Where the servers' backups go. Writes nothing. */
 export async function askArchives({ prefix, docker, containers }: Servers): Promise<Usage> {
-  const asked =
-    containers ??
-    (await answeringObjects(prefix, docker)).containers
-      .filter(({ status }) => status === 'running')
-      .map(({ container }) => container);
+  const asked = containers ?? (await runningServers(prefix, docker));
   const answers = await Promise.all(
     asked.map(async (container) => readPart(docker, container, 'backupSettings', { deadline })),
   );

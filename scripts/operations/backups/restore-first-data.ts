@@ -7,7 +7,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
 import { closeArchives, currentArchive, keepArchive, readArchives } from '../../state/archives.js';
 import { withCancellation } from '../../lib/cancellation.js';
-import { InterruptedError, UserError } from '../../lib/errors.js';
+import { UserError, isRefusal } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Secrets } from '../../state/secrets.js';
 import type { Docker } from '../../access/docker.js';
@@ -38,7 +38,7 @@ export async function restoreFirstData(
   const restored = await withCancellation(async ({ end }) =>
     restoreData({ ...source, prefix, server, volume, report, end }),
   ).catch((error: unknown) => {
-    if (!(error instanceof UserError) || error instanceof InterruptedError) throw error;
+    if (!isRefusal(error)) throw error;
     // npm start takes only indented lines for the rest of a hook's error
     const message = error.message.replaceAll('\n', '\n       ');
     throw new UserError(

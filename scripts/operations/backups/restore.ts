@@ -44,7 +44,7 @@ import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { selectArchive } from './select-archive.js';
 import { objectsOf } from '../shared/labelled-objects.js';
-import { answeringObjects } from '../../access/docker.js';
+import { runningServers } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import { answeringEngines, firstServerId, openEngines, type Engines } from '../../access/engines.js';
 import { once } from '../../lib/once.js';
@@ -186,9 +186,7 @@ export async function chooseArchive(
   { prefix, backup }: Pick<ClusterSettings, 'prefix' | 'backup'>,
   { from, moment }: Partial<Pick<RestoreOptions, 'from' | 'moment'>> = {},
 ): Promise<Archive> {
-  const { containers } = await answeringObjects(prefix, live.docker);
-  const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-  await findArchive(prefix, running, live.docker);
+  await findArchive(prefix, await runningServers(prefix, live.docker), live.docker);
   const archives = readArchives(prefix);
   const { following } = archives.length === 0 ? await readSiteIfKnown(prefix, live.docker) : {};
   if (following !== undefined)

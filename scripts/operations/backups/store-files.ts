@@ -1,6 +1,6 @@
 /** The files beside the archives in a backup store: sealed keys, which archive continues which, demotions and upgrades. */
 import type { Archive } from '../../state/archives.js';
-import { UserError } from '../../lib/errors.js';
+import { UserError, orUndefined } from '../../lib/errors.js';
 import { lineageFile, type LineArchive } from '../../state/lineage.js';
 import { openDocker, type Docker } from '../../access/docker.js';
 import { answeringEngines } from '../../access/engines.js';
@@ -122,11 +122,8 @@ function parseListing(lines: readonly string[]): StoreContent {
 
 /** A damaged record counts as a new line, so that the user chooses. */
 function linkIn(text: string): LineArchive['continues'] {
-  try {
-    return lineageFile.parse(JSON.parse(text)).continues;
-  } catch {
-    return null;
-  }
+  const link = orUndefined(() => lineageFile.parse(JSON.parse(text)));
+  return link === undefined ? null : link.continues;
 }
 
 /** The options for the store itself, whose files pgBackRest does not encrypt. */

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
 import type { Companion } from '../../../cluster/image-tag.js';
 import { exportersOf, peerEndpoint, type ClusterTopology } from '../../../cluster/topology.js';
-import { InterruptedError, UserError } from '../../lib/errors.js';
+import { UserError, isRefusal } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { scramRounds, verifierOf } from '../../lib/verifier.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
@@ -51,9 +51,7 @@ async function provisionCompanions(setup: CompanionSetup, live: Live): Promise<v
   const fix = `${commandName('status')} tells why; deploy again when one does`;
   const primary = await waitUntil('the primary', look, { deadline: deadlines.primary, fix, clock }).catch(
     (error: unknown) => {
-      throw error instanceof UserError && !(error instanceof InterruptedError)
-        ? new NoPrimaryError(error.message)
-        : error;
+      throw isRefusal(error) ? new NoPrimaryError(error.message) : error;
     },
   );
   // the hooks of both companions run at once, and PostgreSQL fails the second of two concurrent grants on a database

@@ -8,6 +8,7 @@ import { runIn } from '../../access/image/client.js';
 import { snippets } from '../../access/image/snippets.js';
 import { readPart } from '../../access/image/volume-reading.js';
 import { backupPlanFile, recordFile, settingsFile } from '../../access/image/paths.js';
+import { orUndefined } from '../../lib/errors.js';
 
 const deadline = 10_000;
 
@@ -30,12 +31,8 @@ export async function readSentSettings(container: string, docker: Docker): Promi
 
 /** Those of archive `name` in the server's copy of the list of archives. The servers of a release have none. */
 function recipientsIn(record: string, name: string | undefined): readonly string[] | undefined {
-  try {
-    const { value } = z.object({ value: archiveList }).parse(JSON.parse(record));
-    return value.find((archive) => archive.name === name)?.recipients;
-  } catch {
-    return undefined;
-  }
+  const copy = orUndefined(() => z.object({ value: archiveList }).parse(JSON.parse(record)));
+  return copy?.value.find((archive) => archive.name === name)?.recipients;
 }
 
 /** The reverse of backupLines(), without the secrets. */

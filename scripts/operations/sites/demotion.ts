@@ -256,9 +256,7 @@ export class Source {
 
   async #archive(): Promise<Archive> {
     const { prefix, docker } = this.live;
-    const { containers } = await answeringObjects(prefix, docker);
-    const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-    const [archive, ...others] = (await askArchives({ prefix, docker, containers: running })).used;
+    const [archive, ...others] = (await askArchives({ prefix, docker })).used;
     if (archive !== undefined && others.every(({ name }) => name === archive.name)) return archive;
     throw new UserError(`the servers of cluster ${prefix} do not write to one archive; deploy it with backup`);
   }

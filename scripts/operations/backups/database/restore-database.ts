@@ -6,7 +6,7 @@ import type { Live } from '../../../access/open.js';
 import { readExistingCluster } from '../../../access/read.js';
 import { primaryOf } from '../../../access/view.js';
 import { noCancellation, orInterrupted } from '../../../lib/cancellation.js';
-import { InterruptedError, messageOf, UserError } from '../../../lib/errors.js';
+import { messageOf, UserError, isRefusal } from '../../../lib/errors.js';
 import type { Report } from '../../../lib/report.js';
 import { found, notYet, waitUntil } from '../../../lib/wait.js';
 import { inheritedSettings } from '../../../state/archive-source.js';
@@ -130,7 +130,7 @@ async function explained<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
-    if (!(error instanceof UserError) || error instanceof InterruptedError) throw error;
+    if (!isRefusal(error)) throw error;
     throw new UserError(
       `${error.message}\nNo copy was made. If the cause is in the data, ${commandName('restore', '--as')} restores the whole cluster without a dump.`,
     );
