@@ -8,22 +8,13 @@ import { ifMajority, readServerRecords, writeServerRecord, type RecordKind } fro
 
 const pauseRecord: RecordKind<boolean> = { name: 'failover-paused', schema: z.boolean() };
 
-/** Undefined if the servers have no such record, or no majority of them answers. */
-async function readPauseRecord(prefix: string): Promise<boolean | undefined> {
-  return (await ifMajority(readServerRecords(prefix, openDocker())))?.get(pauseRecord);
-}
-
-/** @throws RecordsUnansweredError */
-async function writePauseRecord(prefix: string, isPaused: boolean): Promise<void> {
-  await writeServerRecord(prefix, openDocker(), pauseRecord, isPaused);
-}
-
 /** That a hook has paused failover. It lives with the servers; the record has a copy. */
 export interface PauseNote {
   /** The copy. */
   read(): true | undefined;
   /** Updates the copy, if the servers have the note and answer. */
   refresh(): Promise<void>;
+  /** @throws RecordsUnansweredError, as forget() does */
   write(): Promise<void>;
   forget(): Promise<void>;
 }
@@ -33,13 +24,13 @@ export function openPauseNote(prefix: string): PauseNote {
     changeRecord(prefix, { failoverPaused: isPaused || undefined });
   };
   const change = async (isPaused: boolean) => {
-    await writePauseRecord(prefix, isPaused);
+    await writeServerRecord(prefix, openDocker(), pauseRecord, isPaused);
     keep(isPaused);
   };
   return {
     read: () => readRecord(recordPath(projectDirectory, prefix)).failoverPaused ?? undefined,
     async refresh() {
-      const isPaused = await readPauseRecord(prefix);
+      const isPaused = (await ifMajority(readServerRecords(prefix, openDocker())))?.get(pauseRecord);
       if (isPaused !== undefined) keep(isPaused);
     },
     write: async () => change(true),

@@ -9,7 +9,7 @@
 import * as z from 'zod';
 import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
-import { UserError, orUndefined } from '../lib/errors.js';
+import { orUndefined, UserError } from '../lib/errors.js';
 import type { DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
 import { recordFile } from './image/paths.js';

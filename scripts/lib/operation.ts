@@ -6,7 +6,7 @@ import { existsSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
 import { claimLock, holderOf, ownerOf, withLockOrFail } from '../../base/lock.mjs';
-import { UserError, orUndefined } from './errors.js';
+import { orUndefined, UserError } from './errors.js';
 import { clusterDirectory, makePrivateDirectory, projectDirectory } from './paths.js';
 import { actionOf, ancestors, runningTerraform, type Describe } from './processes.mjs';
 import { openRollingUpdateLock } from './rolling-update-lock.js';

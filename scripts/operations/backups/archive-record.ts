@@ -9,6 +9,7 @@ import {
   archivesPath,
   readArchives,
   writeArchives,
+  closeArchives,
   type Archive,
 } from '../../state/archives.js';
 import { writePrivateFile } from '../../lib/paths.js';
@@ -105,6 +106,13 @@ export async function changeArchives<T>(
     onUnanswered(unanswered);
   }
   return (changed ?? (await apply(undefined))).result;
+}
+
+/** closeArchives() on the servers too. @throws as changeArchives() */
+export async function closeRecordedArchives(servers: Servers): Promise<void> {
+  await changeArchives(servers, () => {
+    closeArchives(servers.prefix);
+  });
 }
 
 function asUnanswered(error: unknown): RecordsUnansweredError {

@@ -24,7 +24,7 @@ import { answeringObjects, type Docker } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { ofNode, runIn } from '../../access/image/client.js';
-import { changeArchives, pullArchives } from './archive-record.js';
+import { changeArchives, pullArchives, closeRecordedArchives } from './archive-record.js';
 import { sealArchives } from './seal-archives.js';
 import type { Tools } from '../shared/tools.js';
 
@@ -56,9 +56,7 @@ export async function sendBackupSettings(
     await report.step('backups are turned off; those that there are stay', async () =>
       sendBackupLines(containers, [], docker),
     );
-    await changeArchives(servers, () => {
-      closeArchives(prefix);
-    });
+    await closeRecordedArchives(servers);
     return;
   }
   const version = await runningVersion(prefix, cluster.server.image, docker);
@@ -102,16 +100,17 @@ export async function prepareBackupsForRecovery(
   report.note(
     `closed archives may have commits that ${chosen.container} lacks; ${commandName('backups')} lists them. The newest: ${commandName('restore', '--from')} ${inUse.name} --to latest --as <prefix>`,
   );
+  const servers = { prefix, docker, containers: [chosen.container, ...containers] };
   const archive = await changeArchives(
-    { prefix, docker, containers: [chosen.container, ...containers] },
+    servers,
     () => rotateArchive(prefix, inUse),
     ({ message }) => {
       report.note(`warning: only ${archivesPath(prefix)} has all keys until the next deploy from here: ${message}`);
     },
   );
-  await sealArchives({ prefix, docker, containers: [chosen.container, ...containers] }, { report, isOptional: true });
+  await sealArchives(servers, { report, isOptional: true });
   await report.step(`backups go to a new archive, ${archive.name}`, async () =>
-    sendBackupLines([chosen.container, ...containers], backupLines(archive, backup), docker),
+    sendBackupLines(servers.containers, backupLines(archive, backup), docker),
   );
   noteNewKey(prefix, report);
 }

@@ -5,23 +5,22 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
-import { closeArchives, currentArchive, keepArchive, readArchives } from '../../state/archives.js';
+import { currentArchive, keepArchive, readArchives } from '../../state/archives.js';
 import { withCancellation } from '../../lib/cancellation.js';
-import { UserError, isRefusal } from '../../lib/errors.js';
-import type { Report } from '../../lib/report.js';
+import { isRefusal, UserError } from '../../lib/errors.js';
 import type { Secrets } from '../../state/secrets.js';
-import type { Docker } from '../../access/docker.js';
 import { firstServerId } from '../../access/engines.js';
-import { changeArchives, pullArchives } from './archive-record.js';
+import { changeArchives, pullArchives, closeRecordedArchives } from './archive-record.js';
 import { askStore, restoreData, restoredText } from './restore-data.js';
 import { sourceText, staleWarning, type RestoreSource } from './restore-source.js';
 import { keepFormerPasswords, keepPasswords } from './stored-passwords.js';
+import type { Tools } from '../shared/tools.js';
 
 /** @returns `secrets` with the passwords of the restored data @throws UserError; InterruptedError */
 export async function restoreFirstData(
   cluster: HookCluster,
   { source, secrets }: { readonly source: RestoreSource; readonly secrets: Secrets },
-  { docker, report }: { readonly docker: Docker; readonly report: Report },
+  { docker, report }: Tools,
 ): Promise<Secrets> {
   const { prefix, server } = cluster;
   report.note(`restores from ${sourceText(source)}`);
@@ -29,10 +28,7 @@ export async function restoreFirstData(
   if (warning !== undefined) report.note(`warning: ${warning}`);
   // a volume that never got data may have the lost cluster's record, and the restored one must not write to its archive
   await pullArchives({ prefix, docker });
-  if (currentArchive(prefix) !== undefined)
-    await changeArchives({ prefix, docker }, () => {
-      closeArchives(prefix);
-    });
+  if (currentArchive(prefix) !== undefined) await closeRecordedArchives({ prefix, docker });
   const stored = await askStore('list-passwords', source.archive, cluster, docker);
   const volume = volumeName(prefix, firstServerId(docker));
   const restored = await withCancellation(async ({ end }) =>

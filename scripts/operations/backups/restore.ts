@@ -88,18 +88,7 @@ export async function prepareRestore(
   if (present.length > 0)
     throw new UserError(`--as ${as}: there is a cluster of that name (${listed(present)}); choose another name`);
   expectRestorable(moment, Date.now());
-  const { archive } = await selectArchive(settings, {
-    ...{ moment, from, option: '--from', isLost: false, docker: live.docker },
-    server: once(async () => buildServer(settings, report)),
-    report,
-    end,
-  });
-  report.note(`restores from archive ${archive.name}`);
-  const archived =
-    archive.name === currentArchive(prefix)?.name
-      ? await archiveLatestWal(live, moment, report, allowPartial)
-      : undefined;
-  if (archived !== undefined) await expectInRange(live, moment, report);
+  const { archive, archived } = await prepareArchive(live, settings, { moment, from, allowPartial, report, end });
   const ports = await freePorts({ ...settings, prefix: as }, live.docker);
   // environment variables override remembered settings, also in child processes, so those that are set must change
   // two networks of one engine cannot have the same range
@@ -152,6 +141,22 @@ export async function prepareRestore(
     forgetSettings(as);
     throw error;
   }
+}
+
+/** Selects the archive to read beside a running cluster. If that writes to it, it gets the newest WAL first. */
+export async function prepareArchive(
+  live: Live,
+  settings: ClusterSettings,
+  { moment, from, allowPartial, report, end }: Omit<RestoreOptions, 'as'>,
+): Promise<{ archive: Archive; archived: number | undefined }> {
+  const choice = { moment, from, option: '--from', isLost: false, docker: live.docker, report, end };
+  const server = once(async () => buildServer(settings, report));
+  const { archive } = await selectArchive(settings, { ...choice, server });
+  report.note(`restores from archive ${archive.name}`);
+  const isCurrent = archive.name === currentArchive(live.prefix)?.name;
+  const archived = isCurrent ? await archiveLatestWal(live, moment, report, allowPartial) : undefined;
+  if (archived !== undefined) await expectInRange(live, moment, report);
+  return { archive, archived };
 }
 
 /** The error of the restore is the one to report, so a failure here is only a warning. */
@@ -218,7 +223,7 @@ export function expectRestorable(moment: RecoveryTarget, now: number): void {
 }
 
 /** Without a primary nothing is checked. */
-export async function expectInRange(live: Live, moment: RecoveryTarget, report: Report): Promise<void> {
+async function expectInRange(live: Live, moment: RecoveryTarget, report: Report): Promise<void> {
   if (moment.kind === 'latest') await warnOfOpenGap(live, report);
   if (live.sql === undefined || moment.kind !== 'time') return;
   const view = await readCluster(live, { askEntryPoint: false });

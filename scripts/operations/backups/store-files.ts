@@ -1,6 +1,6 @@
 /** The files beside the archives in a backup store: sealed keys, which archive continues which, demotions and upgrades. */
 import type { Archive } from '../../state/archives.js';
-import { UserError, orUndefined } from '../../lib/errors.js';
+import { orUndefined, UserError } from '../../lib/errors.js';
 import { lineageFile, type LineArchive } from '../../state/lineage.js';
 import { openDocker, type Docker } from '../../access/docker.js';
 import { answeringEngines } from '../../access/engines.js';

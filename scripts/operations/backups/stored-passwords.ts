@@ -11,6 +11,7 @@ import { findTls } from '../../access/server-tls.js';
 import { ofNode, runIn } from '../../access/image/client.js';
 import { recordPasswords } from '../shared/spread-passwords.js';
 import { authorityLines, isAuthorityLine } from './stored-authority.js';
+import type { Tools } from '../shared/tools.js';
 
 const deadlines = { store: 30_000, verifiers: 120_000 };
 
@@ -82,7 +83,7 @@ export function passwordsAmong(stored: readonly string[]): string[] {
 export async function keepPasswords(
   container: string,
   { secrets, stored }: { readonly secrets: Secrets; readonly stored: readonly string[] },
-  { docker, report }: { readonly docker: Docker; readonly report: Report },
+  { docker, report }: Tools,
 ): Promise<Secrets> {
   const outcome = await runIn(docker, container, ofNode('keep-passwords'), { deadline: deadlines.verifiers });
   const lines = required(outcome, `${container}, pgraft-node keep-passwords`, 'run this again').split('\n');

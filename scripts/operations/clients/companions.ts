@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
 import type { Companion } from '../../../cluster/image-tag.js';
 import { exportersOf, peerEndpoint, type ClusterTopology } from '../../../cluster/topology.js';
-import { UserError, isRefusal } from '../../lib/errors.js';
+import { isRefusal, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { scramRounds, verifierOf } from '../../lib/verifier.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';

@@ -9,8 +9,8 @@ import { siteRecord, writeSite, type Following, type Promotion, type Site } from
 import type { ClusterView } from '../../access/view.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { closeArchives, existedAt } from '../../state/archives.js';
-import { changeArchives } from '../backups/archive-record.js';
+import { existedAt } from '../../state/archives.js';
+import { closeRecordedArchives } from '../backups/archive-record.js';
 import { followedKeysPath, keepFollowedKey, saveFollowedKeys } from '../backups/followed-keys.js';
 import { declarationRecord } from '../shared/declaration.js';
 import { reconcileAll } from '../reconcile/reconcile.js';
@@ -76,9 +76,7 @@ export async function follow(live: Live, request: FollowRequest, report: Report)
   await writeSite(prefix, docker, { following: next, promotion: following && unaccepted(site.promotion) });
   await followSource(cluster, next, { catalog, replaces: true }, { docker, report });
   // its servers have given their backup settings up by now
-  await changeArchives({ prefix, docker }, () => {
-    closeArchives(prefix);
-  });
+  await closeRecordedArchives({ prefix, docker });
   await renewCredentials(live, report);
   return reconcileAll(applied, { report, storedBy });
 }

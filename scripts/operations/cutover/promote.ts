@@ -12,9 +12,8 @@ import type { ClusterView } from '../../access/view.js';
 import { isRefusal, unlessRefusal, UserError } from '../../lib/errors.js';
 import { positionOf } from '../../lib/lsn.js';
 import type { Report } from '../../lib/report.js';
-import { closeArchives } from '../../state/archives.js';
 import { momentText } from '../../status/backup-lines.js';
-import { changeArchives } from '../backups/archive-record.js';
+import { closeRecordedArchives } from '../backups/archive-record.js';
 import { awaitFirstBackup } from '../backups/first-backup.js';
 import { keepFollowedKey } from '../backups/followed-keys.js';
 import { configurePoolers } from '../clients/companions.js';
@@ -122,9 +121,7 @@ async function takeOver(begun: Promotion, parts: TakeOver, live: Live, report: R
   // their clients wait for it; the reconciler tries again
   if (applied.cluster.poolers !== undefined) await configurePoolers(applied.cluster, live, report).catch(unlessRefusal);
   // a `follow` that was interrupted has left the archive of the former history open
-  await changeArchives({ prefix, docker }, () => {
-    closeArchives(prefix);
-  });
+  await closeRecordedArchives({ prefix, docker });
   await keepFollowedKey(prefix, docker, following);
   const latecomers = applied.cluster.nodes.map(({ id }) => id).filter((id) => !donor.founders.includes(id));
   const done = { ...begun, donor, latecomers, stage: 'done' } as const;

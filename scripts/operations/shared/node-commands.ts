@@ -1,7 +1,7 @@
 /** Runs commands of `pgraft-node`, the entry point, in a server's container. */
 import { withoutReportReplicas } from '../../../cluster/report-replicas.js';
 import type { NodeSpec } from '../../../cluster/topology.js';
-import { debounce, type Clock } from '../../lib/clock.js';
+import { debounce, systemClock, type Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { configureLines, type Secrets } from '../../state/secrets.js';
@@ -57,6 +57,11 @@ export async function waitForState(container: string, docker: Docker, options: W
     return answer.asked ? found(answer.state) : notYet(answer.problem);
   };
   return waitUntil(`${container} to answer`, probe, { every: 100, ...options });
+}
+
+/** waitForState() for up to a minute. */
+export async function awaitAnswer(container: string, docker: Docker): Promise<NodeState> {
+  return waitForState(container, docker, { deadline: 60_000, fix: seeLogs(container, docker), clock: systemClock });
 }
 
 /**

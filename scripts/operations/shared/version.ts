@@ -12,8 +12,8 @@ import { listServerVolumes, serverVolumes } from '../../access/server-volumes.js
 import { changeRecord } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
-import type { Report } from '../../lib/report.js';
 import { newerSentence } from '../../status/version.js';
+import type { Tools } from './tools.js';
 
 /** @returns undefined if no server has one @throws UserError if that is not known */
 export async function readClusterVersion(
@@ -47,7 +47,7 @@ export function isNewerCluster(version: string | undefined, program: string): ve
  */
 export async function recordVersion(
   { prefix, nodes, server }: Pick<HookCluster, 'prefix' | 'nodes' | 'server'>,
-  { docker, report }: { readonly docker: Docker; readonly report: Report },
+  { docker, report }: Tools,
 ): Promise<void> {
   const servers = await listServerVolumes(prefix, docker, server.image);
   const found = await Promise.all(servers.map(async (one) => readVolumeVersion(one, docker)));

@@ -16,12 +16,13 @@ import { sizeText } from '../../status/format.js';
 import { closeServers } from '../access/send.js';
 import { archiveLines } from '../backups/backup-settings.js';
 import { sendSizing } from '../machines/sizing.js';
-import { seeLogs, sendSecrets, sendSettings, waitForState } from '../shared/node-commands.js';
+import { seeLogs, sendSecrets, sendSettings, awaitAnswer } from '../shared/node-commands.js';
 import { sendTlsAtOnce } from '../tls/apply.js';
-import { inheritAuthority, inheritPasswords, readStoredSecrets } from './inherit-secrets.js';
+import { inheritAuthority, inheritPasswords } from './inherit-secrets.js';
 import type { Standby } from './source-archive.js';
 import { runStep } from './node-steps.js';
 import type { Tools } from '../shared/tools.js';
+import { askStore } from '../backups/restore-data.js';
 
 interface FollowOptions {
   readonly catalog: Catalog | undefined;
@@ -42,14 +43,11 @@ export async function followSource(
   const { prefix, nodes, reloadable } = cluster;
   const { docker, report } = tools;
   const servers = await Promise.all(
-    nodes.map(async ({ container }) => {
-      const wait = { deadline: deadlines.answer, fix: seeLogs(container, docker), clock: systemClock };
-      return { container, state: await waitForState(container, docker, wait) };
-    }),
+    nodes.map(async ({ container }) => ({ container, state: await awaitAnswer(container, docker) })),
   );
   const fresh = servers.filter(({ state }) => state.configured === 'no');
   const inherits = replaces || fresh.length > 0 || servers.some(({ state }) => state.follow?.copy !== following.copy);
-  const stored = inherits ? await readStoredSecrets(cluster, following.archive, docker) : undefined;
+  const stored = inherits ? await askStore('list-passwords', following.archive, cluster, docker) : undefined;
   await (stored === undefined
     ? sendTlsAtOnce(cluster, undefined, tools)
     : inheritAuthority(cluster, following.archive, stored, tools));

@@ -1,6 +1,5 @@
 /** Gives a standby cluster the passwords and the CA of its source, which the archive keeps (stored-passwords.ts). */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import type { Docker } from '../../access/docker.js';
 import type { StoredRole } from '../../access/held-secrets.js';
 import type { Live } from '../../access/open.js';
 import { recoverFromServers } from '../../access/recover-secrets.js';
@@ -10,17 +9,12 @@ import { InterruptedError, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { fitsVerifier } from '../../lib/verifier.js';
 import type { Archive } from '../../state/archives.js';
-import { askStore } from '../backups/restore-data.js';
 import { passwordsAmong } from '../backups/stored-passwords.js';
 import { recordPasswords, spreadPasswords } from '../shared/spread-passwords.js';
 import { updateCredentials } from '../recovery/settle-passwords.js';
 import { sendTlsAtOnce } from '../tls/apply.js';
 import { authoritiesIn } from '../backups/stored-authority.js';
 import type { Tools } from '../shared/tools.js';
-
-export async function readStoredSecrets(cluster: HookCluster, archive: Archive, docker: Docker): Promise<string[]> {
-  return askStore('list-passwords', archive, cluster, docker);
-}
 
 /** A cluster keeps its own CA only if the source has none. */
 export async function inheritAuthority(

@@ -14,10 +14,11 @@ import { askFollower, catchUp, comparePositions, FaultyFollowerError } from './c
 import type { Asker, WalPosition } from './demotion.js';
 import { sendSource } from './followers.js';
 import { newGroupSecrets } from './form-group.js';
-import { inheritAuthority, inheritPasswords, readStoredSecrets } from './inherit-secrets.js';
+import { inheritAuthority, inheritPasswords } from './inherit-secrets.js';
 import { causesOf, onEach, runStep } from './node-steps.js';
 import type { AskSource } from './reach-source.js';
 import { makeRestartpoints } from './restartpoints.js';
+import { askStore } from '../backups/restore-data.js';
 
 export interface Target {
   readonly cluster: HookCluster;
@@ -181,7 +182,7 @@ async function findServing(
 /** The source may have rotated them since the last `follow`. */
 async function inheritSecrets(target: Target, nodes: readonly Server[]): Promise<void> {
   const { cluster, following, docker } = target;
-  const stored = await readStoredSecrets(cluster, following.archive, docker);
+  const stored = await askStore('list-passwords', following.archive, cluster, docker);
   await inheritPasswords(cluster.prefix, stored, target);
   await inheritAuthority({ ...cluster, nodes }, following.archive, stored, target);
 }

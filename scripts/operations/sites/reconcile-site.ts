@@ -10,12 +10,13 @@ import type { RollingUpdateLock } from '../../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { afresh } from '../../lib/one-reading.js';
 import { describeHolder } from '../members/departure-tools.js';
-import { seeLogs, waitForState } from '../shared/node-commands.js';
+import { awaitAnswer } from '../shared/node-commands.js';
 import type { Run } from '../shared/step.js';
 import { pendingSource } from './rules.js';
+import type { Tools } from '../shared/tools.js';
 
 /** Milliseconds. A server may have much WAL to replay before it serves again. */
-const deadlines = { answer: 60_000, replaced: 3_600_000, lock: 9 * 3_600_000 };
+const deadlines = { replaced: 3_600_000, lock: 9 * 3_600_000 };
 
 /** For Join, in place of the bootstrap. @returns whether the cluster is passive from now on */
 export async function beginSite(cluster: HookCluster, docker: Docker, report: Report): Promise<boolean> {
@@ -33,11 +34,6 @@ export async function beginSite(cluster: HookCluster, docker: Docker, report: Re
 
 function isPromoted(site: Site): boolean {
   return !isPassive(site) && site.promotion?.donor !== undefined;
-}
-
-async function awaitAnswer(container: string, docker: Docker) {
-  const wait = { deadline: deadlines.answer, fix: seeLogs(container, docker), clock: systemClock };
-  return waitForState(container, docker, wait);
 }
 
 /** The reconciler's step. Its modules are loaded only for a cluster that has a part among sites. */
@@ -82,11 +78,7 @@ export async function awaitTurn({ node, container }: Replaced, lock: RollingUpda
 }
 
 /** For Check. A new volume gets its source from a later hook. */
-export async function endTurn(
-  { node, container }: Replaced,
-  lock: RollingUpdateLock,
-  tools: { readonly docker: Docker; readonly report: Report },
-): Promise<void> {
+export async function endTurn({ node, container }: Replaced, lock: RollingUpdateLock, tools: Tools): Promise<void> {
   try {
     if ((await awaitAnswer(container, tools.docker)).follow !== undefined) {
       const { awaitFollower } = await import('./followers.js');

@@ -6,22 +6,19 @@ import type { Live } from '../../../access/open.js';
 import { readExistingCluster } from '../../../access/read.js';
 import { primaryOf } from '../../../access/view.js';
 import { noCancellation, orInterrupted } from '../../../lib/cancellation.js';
-import { messageOf, UserError, isRefusal } from '../../../lib/errors.js';
+import { messageOf, isRefusal, UserError } from '../../../lib/errors.js';
 import type { Report } from '../../../lib/report.js';
 import { found, notYet, waitUntil } from '../../../lib/wait.js';
 import { inheritedSettings } from '../../../state/archive-source.js';
-import { currentArchive } from '../../../state/archives.js';
 import { readBackupsOf } from '../make-backup.js';
 import { restoreData, restoredText } from '../restore-data.js';
-import { archiveLatestWal, buildServer, expectInRange, type RestoreOptions } from '../restore.js';
-import { selectArchive } from '../select-archive.js';
+import { buildServer, prepareArchive, type RestoreOptions } from '../restore.js';
 import { findOwner, readDestination, type Names } from './destination.js';
 import { dumpDatabase, findFormerDatabase, type Dump } from './dump.js';
 import { dropUnfinishedCopies, loadCopy } from './load.js';
 import type { Session } from '../../../access/programs.js';
 import { expectRoom } from './room.js';
 import { createTemporaryVolume, removeTemporaryServers, withTemporaryServer } from './temporary-server.js';
-import { once } from '../../../lib/once.js';
 
 export interface RestoredDatabase {
   readonly owner: string;
@@ -43,15 +40,7 @@ export async function restoreDatabase(
   const current = databases.find(({ name }) => name === database);
   const liveOwner = current && (await findOwner(primary, database, current.owner));
   if (current === undefined) report.note(`there is no database ${shownName(database)} now; the backup may have it`);
-  const choice = { moment, from, option: '--from', isLost: false, docker, report, end };
-  const { archive } = await selectArchive(settings, {
-    ...choice,
-    server: once(async () => buildServer(settings, report)),
-  });
-  report.note(`restores from archive ${archive.name}`);
-  const isCurrent = archive.name === currentArchive(prefix)?.name;
-  const archived = isCurrent ? await archiveLatestWal(live, moment, report, allowPartial) : undefined;
-  if (archived !== undefined) await expectInRange(live, moment, report);
+  const { archive, archived } = await prepareArchive(live, settings, { moment, from, allowPartial, report, end });
 
   if ((await removeLeftovers(live, end)) > 0) report.note('removed what an interrupted restore had left');
   // the cluster may have been larger then
