@@ -2,9 +2,9 @@
 import { UserError } from '../scripts/lib/errors.js';
 import type { Benchmark, Heeded } from './kit.js';
 
-/** @throws UserError naming what there is, for a name that there is not */
+/** @throws UserError for a name that there is not */
 export function chooseBenchmarks(benchmarks: readonly Benchmark[], names: readonly string[]): readonly Benchmark[] {
-  refuseUnknown('benchmark', names, benchmarks);
+  refuseUnknown('benchmark', names, benchmarks, 'see npm run bench -- --list');
   return names.length === 0 ? benchmarks : benchmarks.filter(({ name }) => names.includes(name));
 }
 
@@ -49,10 +49,12 @@ export function chooseCases<T extends { readonly name: string }>(
   return only === undefined ? cases : cases.filter(({ name }) => only.includes(name));
 }
 
-function refuseUnknown(what: string, names: readonly string[], known: readonly { readonly name: string }[]): void {
+function refuseUnknown(
+  what: string,
+  names: readonly string[],
+  known: readonly { readonly name: string }[],
+  fix = `choose from ${known.map(({ name }) => name).join(', ')}`,
+): void {
   const unknown = names.filter((name) => !known.some((one) => one.name === name));
-  if (unknown.length === 0) return;
-  throw new UserError(
-    `there is no ${what} ${unknown.join(', ')}; choose from ${known.map(({ name }) => name).join(', ')}`,
-  );
+  if (unknown.length > 0) throw new UserError(`there is no ${what} ${unknown.join(', ')}; ${fix}`);
 }

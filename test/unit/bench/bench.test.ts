@@ -91,7 +91,7 @@ describe('choosing', () => {
     expect(chooseBenchmarks([cut, plain], ['plain'])).toEqual([plain]);
     expect(chooseBenchmarks([cut, plain], [])).toEqual([cut, plain]);
     expect(() => chooseBenchmarks([cut, plain], ['plan'])).toThrow(
-      'there is no benchmark plan; choose from cut, plain',
+      'there is no benchmark plan; see npm run bench -- --list',
     );
   });
 
