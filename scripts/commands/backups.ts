@@ -5,11 +5,12 @@ import { imageSettings } from '../../cluster/image-tag.js';
 import { loadSettings } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { withAppSettings } from '../app/find-cluster.js';
-import { archivesPath, readArchives } from '../state/archives.js';
+import { archivesPath, currentArchive, readArchives } from '../state/archives.js';
 import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
+import { warnOfFork, warnOfForkBeside } from '../operations/backups/archive-fork.js';
 import { pullArchives } from '../operations/backups/archive-record.js';
 import { locateArchive, storeText } from '../operations/backups/locate-archive.js';
 import { readBackupsOf } from '../operations/backups/make-backup.js';
@@ -26,7 +27,7 @@ import { readCluster } from '../access/read.js';
 import { primaryOf } from '../access/view.js';
 import { once } from '../lib/once.js';
 
-const deadline = 10_000;
+const deadlines = { query: 10_000, store: 60_000 };
 
 interface Options {
   readonly json?: boolean;
@@ -61,6 +62,11 @@ export async function run(): Promise<number> {
       );
     if (readArchives(prefix).some(({ sealed }) => sealed === undefined))
       console.log(`Their keys are in ${relative(process.cwd(), archivesPath(prefix))}: keep a copy of it elsewhere.`);
+    const inUse = currentArchive(prefix);
+    if (fromPrimary !== undefined && inUse !== undefined) {
+      const asking = { container: fromPrimary.container, docker: live.docker, deadline: deadlines.store };
+      await warnOfForkBeside(prefix, inUse, asking, openReport(process.stderr));
+    }
     return 0;
   });
 }
@@ -71,19 +77,20 @@ async function askPrimary(live: Live) {
   if (view === undefined || live.sql === undefined) return undefined;
   const primary = primaryOf(view);
   if (primary?.endpoint === undefined) return undefined;
-  const known = await readBackups(live.sql, primary.endpoint, deadline);
+  const known = await readBackups(live.sql, primary.endpoint, deadlines.query);
   if (known === undefined) return undefined;
   const backups = { ...known, ...(await readBackupsOf(live, primary.container)) };
-  return { backups, summary: backupLines(view, backups) };
+  return { backups, summary: backupLines(view, backups), container: primary.container };
 }
 
 async function askStore(live: Live, settings: ClusterSettings) {
-  const { from } = command.opts<Options>();
+  const { json = false, from } = command.opts<Options>();
   const { prefix } = settings;
   const report = openReport(process.stderr);
   const server = once(async () => buildServer(settings, report));
   return withCancellation(async ({ end }) => {
-    await unsealArchives(settings, { read: openStores(prefix, { server, end }), report });
+    const read = openStores(prefix, { server, end });
+    await unsealArchives(settings, { read, report });
     const recorded = await chooseArchive(live, settings, { from });
     const listed: Backups[] = [];
     const archive = await locateArchive(recorded, settings, {
@@ -93,6 +100,7 @@ async function askStore(live: Live, settings: ClusterSettings) {
       onListed: (one) => listed.push(one),
     });
     const backups = listed[0] ?? (await listArchive({ archive, prefix, server: await server(), end }));
+    if (!json && from === undefined) await warnOfFork(prefix, read(archive), report);
     const store = storeText(archive, prefix);
     if (backups.made.length > 0)
       return {

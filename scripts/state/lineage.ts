@@ -38,3 +38,11 @@ export function endsOf(archives: readonly LineArchive[]): string[] {
     links.some(({ archive, after }) => archive === name && (after === undefined || lastSegment <= after));
   return sorted.filter((archive) => !isContinued(archive)).map(({ name }) => name);
 }
+
+/** The archives that have to go for `kept` to be the only end, oldest first. An end may leave the one before it as an end. */
+export function archivesBeside(archives: readonly LineArchive[], kept: string): string[] {
+  const ends = endsOf(archives).filter((name) => name !== kept);
+  if (ends.length === 0) return [];
+  const rest = archives.filter(({ name }) => !ends.includes(name));
+  return [...ends, ...archivesBeside(rest, kept)].toSorted();
+}

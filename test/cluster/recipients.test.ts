@@ -1,5 +1,5 @@
 /** Backups with recipients: every step after a loss has only the code, the store and a private key. */
-import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -121,6 +121,22 @@ it('follows the line past that restore', async () => {
   const restored = await site.type('Standalone');
   expect(restored.status, restored.output).toBe(0);
   expect(await ask(url, count)).toBe('400');
+});
+
+it('names no fork along that line, and one while another line is in the store', async () => {
+  expect((await project.npm('backups')).output).not.toContain('fork');
+  const other = `${project.prefix}-20200101-000000`;
+  const [first = ''] = archives;
+  const record = join(site.folder, `${other}.json`);
+  writeFileSync(record, '{"continues":null}');
+  // without a record, it would continue the other by name
+  writeFileSync(join(site.folder, `${first}.json`), '{"continues":null}');
+  const { status, stderr } = await project.npm('backups');
+  expect(status, stderr).toBe(0);
+  expect(stderr).toContain(`warning: the archives of cluster ${project.prefix} fork`);
+  expect(stderr).toContain(`move ${other}* out of the backup store`);
+  renameSync(record, join(dirname(site.folder), `${other}.json`));
+  expect((await project.npm('backups')).output).not.toContain('fork');
 });
 
 it('refuses latest at a fork, with the last commit of each end', async () => {

@@ -39,7 +39,6 @@ const putting = `
   done`;
 
 const listing = String.raw`
-  expect_store "$work/store"
   names="$(in_store repo-ls --filter="^$1-[0-9]{8}-[0-9]{6}(\.json|\.demoted|\.upgraded|\.[0-9a-f]+\.age)?$")"
   for name in $names; do
     if [[ "$name" == *.* ]]; then
@@ -70,6 +69,8 @@ const shell = (script: string, ...args: string[]) => ['bash', '-c', `${opening}$
 export const storeScripts = {
   put: (archive: string) => ({ words: shell(putting, archive) }),
   demotion: (archive: string) => ({ words: shell(reading, archive), onlyReads: true }),
-  list: (prefix: string) => shell(listing, prefix),
+  list: (prefix: string) => shell(`\n  expect_store "$work/store"${listing}`, prefix),
+  // a server's store has passed that check, which the image of release 1c339b6 lacks
+  listInServer: (prefix: string) => ({ words: shell(listing, prefix), onlyReads: true }),
   lastCommit: shell(findingCommit),
 };

@@ -24,6 +24,7 @@ import { answeringObjects, type Docker } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { ofNode, runIn } from '../../access/image/client.js';
+import { warnOfForkBeside } from './archive-fork.js';
 import { changeArchives, pullArchives, closeRecordedArchives } from './archive-record.js';
 import { sealArchives } from './seal-archives.js';
 import type { Tools } from '../shared/tools.js';
@@ -38,6 +39,8 @@ interface Recovery {
 type BackedUpCluster = Pick<HookCluster, 'prefix' | 'nodes' | 'backup'>;
 
 const deadline = 60_000;
+/** A deploy waits no longer for what can only be a warning. */
+const forkDeadline = 10_000;
 
 /**
  * The servers' record has an archive's key before any server uses it, and keeps it when backups are turned off.
@@ -76,6 +79,11 @@ export async function sendBackupSettings(
     sendBackupLines(containers, backupLines(archive, backup), docker),
   );
   if (isNew) noteNewKey(prefix, report);
+  // the deploy that began it may have ended before the store had its link
+  const begins = isNew || (archive.continues !== undefined && archive.linked !== true);
+  const [container] = containers;
+  if (begins && container !== undefined)
+    await warnOfForkBeside(prefix, archive, { container, docker, deadline: forkDeadline }, report);
 }
 
 /**

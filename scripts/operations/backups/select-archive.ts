@@ -7,6 +7,7 @@ import { UserError } from '../../lib/errors.js';
 import { endsOf } from '../../state/lineage.js';
 import type { RecoveryTarget } from './recovery-target.js';
 import type { Docker } from '../../access/docker.js';
+import { forkText } from './archive-fork.js';
 import { askArchives } from './archive-record.js';
 import { locateArchive, type LocateOptions } from './locate-archive.js';
 import { chooseArchive } from './restore.js';
@@ -129,9 +130,6 @@ async function forkError(ends: readonly string[], cluster: Cluster, options: Sel
   );
   // npm start takes only indented lines for the rest of a hook's error
   return new UserError(
-    [
-      `the archives of cluster ${cluster.prefix} fork, so it is not known which has the data to go on with; give one of these as ${options.option}:`,
-      ...lines,
-    ].join('\n       '),
+    [`${forkText(cluster.prefix)}; give one of these as ${options.option}:`, ...lines].join('\n       '),
   );
 }

@@ -80,6 +80,20 @@ export async function readDemotion(
   return (await runInServer(container, storeScripts.demotion(archive.name), options, docker)).trim() || undefined;
 }
 
+/** Has a running server read the store of `archive`. @throws UserError */
+export async function listBeside(
+  archive: Archive,
+  prefix: string,
+  {
+    container,
+    docker,
+    deadline: limit,
+  }: { readonly container: string; readonly docker: Docker; readonly deadline: number },
+): Promise<StoreContent> {
+  const options = { input: storeLines(archive).join('\n'), deadline: limit };
+  return parseListing((await runInServer(container, storeScripts.listInServer(prefix), options, docker)).split('\n'));
+}
+
 /** Reads each store once. @param asker the cluster that reads. @default - that of the archives */
 export function openStores(prefix: string, reader: Reader, asker = prefix): ReadStore {
   const contents = new Map<string, Promise<StoreContent>>();

@@ -14,7 +14,10 @@ export const restoreDatabase: Step = {
     const shop = team.clients.login('shop');
     expect(await outcomeOf(shop, 'create table prices as select 1 as price; table prices')).toBe('1');
     const made = /^Backup (\S+) is made/m.exec(await team.must('backup'))?.[1];
-    expect(await team.must('backups')).toMatch(new RegExp(`^${String(made)} `, 'm'));
+    const listed = await team.type(0, ['backups']);
+    expect(listed.stdout).toMatch(new RegExp(`^${String(made)} `, 'm'));
+    // a server that cannot list the store warns of that
+    expect(listed.stderr).not.toContain(' fork');
     // only the WAL has this
     expect(await outcomeOf(shop, 'update prices set price = 2 returning price')).toBe('2');
     const moment = await team.sql("select to_char(clock_timestamp(), 'YYYY-MM-DD HH24:MI:SS.USOF')");

@@ -154,11 +154,7 @@ function storeReader(world: FakeWorld, args: readonly string[]): ChildProcess {
   const read = (input: string) => {
     if (args.includes('list-passwords')) return Object.values(passwords);
     if (args.includes('list-archive')) return [infoOf(world.archive(archiveIn(input)))];
-    const archives = [...world.archives.keys()]
-      .filter((name) => !world.lost.has(name))
-      .map((name) => `${name} ${'0'.repeat(24)}-`);
-    const files = [...world.storeFiles].map(([name, text]) => `${name} ${Buffer.from(text).toString('base64')}`);
-    return [...archives, ...files].filter((line) => line.startsWith(`${args.at(-1) ?? ''}-`));
+    return world.listStore(args.at(-1) ?? '');
   };
   const write = (input: Buffer) => {
     const { storeProblem } = world;

@@ -51,6 +51,8 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
   if (script.includes('repo-put')) return putInStore(world, server, input);
   if (script.includes('repo-get "$1.demoted"'))
     return world.read(server, 'read the store', () => world.storeFiles.get(`${path}.demoted`) ?? '');
+  if (script.includes('for name in $names'))
+    return world.read(server, 'list the store', () => `${world.listStore(path).join('\n')}\n`);
   if (script.includes('dpkg-query')) return packages;
   // nothing is missing, outdated or linked twice
   if (script.includes('ask postgres') || script.startsWith('find ')) return '';

@@ -136,6 +136,15 @@ export class FakeWorld {
     return archive;
   }
 
+  /** As the image lists the store for that cluster. */
+  listStore(prefix: string): string[] {
+    const archives = [...this.archives.keys()]
+      .filter((name) => !this.lost.has(name))
+      .map((name) => `${name} ${'0'.repeat(24)}-`);
+    const files = [...this.storeFiles].map(([name, text]) => `${name} ${Buffer.from(text).toString('base64')}`);
+    return [...archives, ...files].filter((line) => line.startsWith(`${prefix}-`));
+  }
+
   /** With its first backup. */
   openArchive({ archive, system = '', version, wal }: FakeServer): void {
     if (archive !== undefined && !this.archives.has(archive))

@@ -28,7 +28,10 @@ const identity = await issued({ names: ['localhost'] });
 const { putBeside } = vi.hoisted(() => ({
   putBeside: vi.fn<(archive: unknown, files: ReadonlyMap<string, string>) => Promise<void>>(),
 }));
-vi.mock('../../../../../scripts/operations/backups/store-files.js', () => ({ putBeside }));
+vi.mock('../../../../../scripts/operations/backups/store-files.js', () => ({
+  putBeside,
+  listBeside: () => Promise.resolve({ archives: [] }),
+}));
 vi.mock('../../../../../scripts/access/read.js', () => ({
   readExistingCluster: () => ({ nodes: [{ container: 'next-primary', docker: { status: 'running' } }] }),
 }));
