@@ -32,8 +32,8 @@ export interface PgraftClusterProps extends PgraftSettings {
   readonly home?: string | undefined;
   /**
    * Begin with a backup of this cluster, and with the passwords that it had. It acts only when no volume of the cluster
-   * has data, so `{ to: 'latest' }` can stay in the code. Remove any other target, `archive` and `allowPartial` after
-   * the restore: they would apply to the next loss too.
+   * has data, and should be removed after the restore. If it stays, `plan` and `deploy` are Dangerous when it would act
+   * again, but plain `cdktf deploy` restores, also on the wrong Docker engine.
    * @default - a new cluster begins with an empty database
    */
   readonly restoreFrom?: PgraftRestore | undefined;

@@ -3,6 +3,7 @@ import { commandName } from '../../base/commands.mjs';
 import { fewestLeft, toleratedFailures } from '../../cluster/quorum.js';
 import { isOutOfReach } from '../../cluster/roll-order.js';
 import type { NodeChange } from './changes.js';
+import { leftoverBlockers } from './leftover-restore.js';
 import { machineBlockers } from './machines.js';
 import { markerBlockers } from './marker.js';
 import { refused, finding, type Facts, type Finding, type ReviewInput } from './situation.js';
@@ -15,6 +16,7 @@ export function blockersOf(input: ReviewInput, facts: Facts): Finding[] {
   const ofMachines = machineBlockers(input, facts);
   return [
     ...ofMarker,
+    ...leftoverBlockers(input),
     ...(input.newer === undefined || !input.changes.any ? [] : [refused(input.newer)]),
     ...inheritedHooks(input),
     ...stalledRoll(input),

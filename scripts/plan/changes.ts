@@ -9,6 +9,7 @@ import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster
 import { backupChange, parseBackupSettings, type BackupChange } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';
 import { hooksOf, type PlannedHooks } from './hooks.js';
+import { leftoverIn, type Leftover } from './leftover-restore.js';
 import { markerIn } from './marker.js';
 import { companionsOf, cutOffBy, displacedBy, exporterSentence, openedBy, poolersSentence } from './sidecars.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
@@ -85,6 +86,8 @@ export interface ClusterChanges {
   readonly marker: Marker | undefined;
   /** The state has a Join that has succeeded. That is all that tells a released state's cluster to have formed. */
   readonly hasJoined: boolean;
+  /** Undefined unless restoreFrom may have stayed in the code. */
+  readonly leftover: Leftover | undefined;
   /** Why Terraform refuses the whole plan: a cluster of the stack has lost its volumes. */
   readonly loss: string | undefined;
   /** Addresses for clients, where they change. */
@@ -156,6 +159,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     hooks: hooksOf(plan),
     marker: markerIn(plan),
     hasJoined: sentInState(plan) !== undefined,
+    leftover: leftoverIn(plan, nodes),
     loss: plan.loss,
     addresses: addressesOf(plan),
   };

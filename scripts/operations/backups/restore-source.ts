@@ -36,7 +36,7 @@ export async function findSource(
       `the backups of cluster ${prefix} cannot be read without their key; ${givePrivateKey}, or put your copy of backups.json at ${archivesPath(prefix)}` +
         (cluster.restoreFrom === undefined
           ? `, or give the restore up with ${commandName('destroy')}`
-          : ', or remove restoreFrom to begin without data'),
+          : ". To begin with an empty database, replace restoreFrom with beginEmpty: '<date and reason>', with a value that is new"),
     );
   const { end } = noCancellation;
   const option = cluster.ownStack ? 'restoreFrom.archive' : '--from';

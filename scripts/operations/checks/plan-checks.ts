@@ -87,11 +87,13 @@ async function checkFromState(deploy: PendingDeploy, changes: ClusterChanges, wh
   const found = await walkRules(due, deploy, why);
   if (restoreFrom === undefined) return checksOf([found]);
   const isLost = (id: number) => machines.some((one) => one.id === id && one.state === 'lost');
+  const hasNoVolume = (id: number) => changes.nodes.some((one) => one.id === id && one.data === 'lost');
+  const isNoneLeft = changes.deployed.length > 0 && changes.deployed.every((id) => isLost(id) || hasNoVolume(id));
+  const then = changes.leftover === 'certain' && !isNoneLeft ? ' It is left from an earlier deploy, so remove it.' : '';
   return checksOf([
     found,
-    { unchecked: ['Whether restoreFrom acts: it does if no volume has data.'] },
-    // the code alone tells that no server is left
-    changes.deployed.length > 0 && changes.deployed.every(isLost) ? { restore: restoreOf(restoreFrom) } : {},
+    { unchecked: [`Whether restoreFrom acts: it does if no volume has data.${then}`] },
+    isNoneLeft ? { restore: restoreOf(restoreFrom) } : {},
   ]);
 }
 

@@ -51,7 +51,7 @@ it('has a review that says that restoreFrom does nothing while there is data', a
   expect(await askInside(app, url, count)).toBe('300');
 });
 
-it('comes back on an empty machine whose state has survived, as the review says', async () => {
+it('comes back on an empty machine whose state has survived, where only plain cdktf trusts a restoreFrom that stayed', async () => {
   const identity = async () =>
     docker('exec', `${app.prefix}-primary`, 'grep', '-o', '"id":.*', 'cluster/records/identity.json');
   const id = await identity();
@@ -60,7 +60,11 @@ it('comes back on an empty machine whose state has survived, as the review says'
   expect((await app.review()).stdout).toContain('The deploy refuses: the backups of cluster');
   await site.type('1. Put back the key', 'A folder');
   const { stdout } = await app.command(['plan', '--from', 'plan.json']);
-  expect(stdout).toContain(`**Careful**: restores cluster ${app.prefix} with 1 server from archive ${app.prefix}-`);
+  expect(stdout).toContain(`**Dangerous**: restores cluster ${app.prefix} with 1 server from archive ${app.prefix}-`);
+  expect(stdout).toContain('restoreFrom is left from an earlier deploy');
+  const stopped = await app.command(['deploy']);
+  expect(stopped.status, stopped.output).toBe(3);
+  expect(await app.servers()).toEqual({});
   const deployed = await site.type('A construct');
   expect(deployed.status, deployed.output).toBe(0);
   expect(await askInside(app, url, count)).toBe('300');

@@ -115,8 +115,13 @@ function rotatePassword(model: Model, role: string): Course {
 
 /** The passwords stay, and no old server may join. */
 function recovery(model: Model, before: readonly Command[]): Course {
-  const { commands, after } = edit(changed(model, raftKey), { once: { restoreFrom: { to: 'latest' } } }, 'Careful');
-  const withKey = commands.map((one) => ({ ...one, hasAgeKey: true }));
+  const once = { restoreFrom: { to: 'latest' } };
+  // no deploy has removed it since the last recovery
+  const isLeft = 'restoreFrom' in (model.code.once ?? {});
+  const { commands, after } = isLeft
+    ? edit(changed(model, raftKey), { once }, 'Dangerous', '--allow-dangerous')
+    : edit(changed(model, raftKey), { once }, 'Careful');
+  const withKey = [...(isLeft ? [stopped(model, once)] : []), ...commands].map((one) => ({ ...one, hasAgeKey: true }));
   return withNewArchive({ loses: true, commands: [...before, ...withKey], after });
 }
 
