@@ -35,6 +35,7 @@ export function checkProps(
     provider:
       provider === undefined ? undefined : props.hosts === undefined ? providerMistake(cluster, provider) : besideHosts,
     dependsOn: dependsOn === undefined ? undefined : dependenciesMistake(dependsOn),
+    home: home === undefined || typeof home === 'string' ? undefined : 'not a path; write one such as .pgraft',
   }).flatMap(([name, cause]) => (cause === undefined ? [] : [`${name} (${source}): ${cause}`]));
   for (const { path, message } of restoreRequest.optional().safeParse(restoreFrom).error?.issues ?? []) {
     const value = path.length === 0 ? restoreFrom : restoreFrom?.[path[0] as keyof typeof restoreFrom];

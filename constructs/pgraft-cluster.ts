@@ -39,6 +39,7 @@ import { declareInventory } from './inventory.js';
 import { declareMachines, refuseMovedCluster } from './machines.js';
 import { Marker } from './marker.js';
 import { Membership } from './membership.js';
+import { reportUncaughtMistakes } from './mistakes.js';
 import { Node } from './node.js';
 import { Exporter, Poolers } from './companions.js';
 import { NodeHooks } from './node-hooks.js';
@@ -127,6 +128,7 @@ export class PgraftCluster extends Construct {
 
   constructor(scope: Construct, id: string, props: PgraftClusterProps = {}) {
     super(scope, id);
+    reportUncaughtMistakes();
     const { root = projectDirectory, program = programDirectory, attempt = 1, standalone = false } = this.#place();
     const settings = checkProps(this, props);
     const image = imageTag(program, settings);

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { ensureBuilt } from '../../setup/dist.mjs';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -19,6 +19,36 @@ it.each([
     encoding: 'utf8',
   });
   expect(stdout, stderr).toBe('function\n');
+});
+
+describe('a mistake in a prop', () => {
+  function run(around: (statement: string) => string, type = 'commonjs') {
+    const load =
+      type === 'module' ? "const require = (await import('node:module')).createRequire(`${process.cwd()}/`);" : '';
+    const source = `${load} const { App, TerraformStack } = require('cdktf'); const { PgraftCluster } = require('./');
+      ${around("new PgraftCluster(new TerraformStack(new App({ outdir: '.' }), 'shop'), 'db', { nodes: 12, home: 7 });")}`;
+    const { status, stderr } = spawnSync('node', [`--input-type=${type}`, '--eval', source], {
+      cwd: root,
+      encoding: 'utf8',
+    });
+    return { status, lines: stderr.trimEnd().split('\n') };
+  }
+
+  it.each(['commonjs', 'module'])('ends a %s app with one line for each, and no stack trace', (type) => {
+    expect(run(String, type)).toEqual({
+      status: 1,
+      lines: [
+        expect.stringMatching(/^home \(PgraftCluster db\): not a path/),
+        expect.stringMatching(/^nodes = 12 \(PgraftCluster db\): above 9/),
+      ],
+    });
+  });
+
+  it("leaves the app's own errors, and its own handler, alone", () => {
+    expect(run((statement) => `try { ${statement} } catch { null.x }`).lines.join()).toMatch(/TypeError.* at /);
+    const handler = "process.on('uncaughtException', () => { process.exitCode = 5; });";
+    expect(run((statement) => handler + statement)).toEqual({ status: 5, lines: [''] });
+  });
 });
 
 it('exports every value of index.ts', () => {
