@@ -63,9 +63,8 @@ export async function run(): Promise<number> {
 
 async function deployApp(plan: AppPlan): Promise<void> {
   const { stack, terraform, env, file, secrets, unreachable } = plan;
-  console.log(`${withoutSecrets(withoutCredentials(plan.text), secrets)}\n`);
   const reviews = plan.reviews.map((review) => besideOthers(review, plan.others));
-  showAndCheck(reviews, secrets);
+  showAndCheck(reviews, secrets, withoutCredentials(plan.text));
   if (unreachable !== undefined) throw new UserError(`nothing was deployed: ${unreachable}`);
   // Terraform refuses the saved plan if the state has changed since
   const args = ['apply', '-input=false', ...(hasColours(process.stdout.isTTY, env) ? [] : ['-no-color']), file];
@@ -99,9 +98,9 @@ async function deployStandalone(): Promise<void> {
   console.log(`\n${statusPage(view, paintFor(process.stdout))}`);
 }
 
-/** @throws StoppedError */
-function showAndCheck(reviews: readonly Review[], secrets: readonly string[]): void {
-  console.log(`${withoutSecrets(reviews.map(reviewText).join('\n\n'), secrets)}\n`);
+/** @param raw Terraform's own plan, which may have hundreds of lines @throws StoppedError */
+function showAndCheck(reviews: readonly Review[], secrets: readonly string[], raw?: string): void {
+  for (const text of [...reviews.map(reviewText), raw ?? []].flat()) console.log(`${withoutSecrets(text, secrets)}\n`);
   const stop = whyStop(reviews, command.opts<Options>().allowDangerous === true);
   if (stop !== undefined) throw new StoppedError(stop.message, stop.status);
 }

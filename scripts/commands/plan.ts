@@ -110,9 +110,11 @@ function printReviews(reviews: readonly Review[], secrets: readonly string[]): n
 function writeError(error: unknown): void {
   const { json = false, from } = command.opts<Options>();
   const cluster = from === undefined ? prefixInUse() : undefined;
-  const message = withoutSecrets(messageOf(error), cluster === undefined ? [] : knownSecrets(cluster));
+  const secrets = cluster === undefined ? [] : knownSecrets(cluster);
+  const message = withoutSecrets(messageOf(error), secrets);
+  const lines = error instanceof UserError ? withoutSecrets(error.message, secrets) : message;
   // a mistake in the settings quotes their values
-  writeComment(errorMarkdown(cluster, withoutCredentials(message)));
+  writeComment(errorMarkdown(cluster, withoutCredentials(lines)));
   // with --from, programs get an array of reviews or nothing
   if (json && from === undefined)
     console.log(JSON.stringify({ cluster, level: 'error', verdict: message }, undefined, 2));
