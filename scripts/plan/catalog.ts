@@ -1,14 +1,14 @@
 /** What a deploy means for the declared roles and databases. The changes are those that the hook Catalog computes. Pure. */
-import { isDeepStrictEqual } from 'node:util';
 import { decodeCatalog, shownName, type Catalog } from '../../cluster/catalog.js';
 import { hookAddress } from '../../cluster/hooks.js';
 import { decodeLogins } from '../../cluster/role-credentials.js';
-import { changesOf, type Change } from '../catalog/changes.js';
+import { changesOf } from '../catalog/changes.js';
 import { describeChange } from '../catalog/describe.js';
-import { nothingExists, type Existing } from '../catalog/existing.js';
+import type { Existing } from '../catalog/existing.js';
 import type { Owned } from '../catalog/owned.js';
 import type { AccessReview } from './access.js';
 import { ownershipWarnings } from './demotions.js';
+import { asDeployed } from './deployed-catalog.js';
 import { describeDrift, driftOf, isLeftOver } from './drift.js';
 import { count, list, listSome } from './format.js';
 import { accessRemarks, definerWarnings } from './other-access.js';
@@ -74,8 +74,10 @@ function isCreated(hook: ResourceChange | undefined): boolean {
 }
 
 export interface CatalogFacts {
-  /** Undefined if it could not be read. */
+  /** Undefined if it could not be read. The deployed declaration then stands for it. */
   readonly existing: Existing | undefined;
+  /** Without `existing`: what the last deploy has dropped counts as gone. @default - it may be back */
+  readonly trustsState?: boolean;
   readonly obstacles: readonly string[];
   /** What the roles of demotions() own. @default - nothing is known of */
   readonly owned?: readonly Owned[] | undefined;
@@ -90,14 +92,17 @@ export interface CatalogFacts {
 export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): CatalogReview {
   const { existing, obstacles, owned = [], repair } = facts;
   const { after, runs } = planned;
-  const due = existing === undefined ? editsOf(planned) : changesOf(after, existing);
+  const gone = facts.trustsState === true ? after.drop.filter((name) => planned.before.drop.includes(name)) : [];
+  const doomed = after.drop.filter((name) => !gone.includes(name));
+  const present = existing ?? asDeployed(planned.before, doomed);
+  const due = changesOf(after, present);
   const drift = existing === undefined || planned.hasFailed ? [] : driftOf(planned.before, existing, due);
   const byHand = [...new Set(drift.flatMap((change) => describeDrift(change) ?? []))];
   const left = drift.filter(isLeftOver).flatMap((change) => describeChange(change) ?? []);
   const changes = runs ? due : [];
   const dropped = changes.filter(({ kind }) => kind === 'drop-database');
   const released = releasedBy(planned, existing);
-  const [now, then] = worldsOf(planned, existing);
+  const [now, then] = worldsOf(planned, present);
   const lines = [
     ...[...dropped, ...changes.filter(({ kind }) => kind === 'create-database'), ...changes].flatMap(
       (change) => describeChange(change) ?? [],
@@ -128,7 +133,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(weakenings.length > 0 ? [`Rights or guarantees change: ${listSome(weakenings)}.`] : []),
       ...sessions.warnings,
       ...(facts.access?.warnings ?? []),
-      ...(runs && existing !== undefined ? certificateWarnings(after, existing) : []),
+      ...(runs ? certificateWarnings(after, present) : []),
       ...widenings(now, then),
       ...(existing === undefined ? [] : definerWarnings(now, then, existing)),
       ...ownershipWarnings(owned, then),
@@ -138,6 +143,11 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(!runs && byHand.length > 0 ? [`${sentence} This plan leaves that as it is; ${repair} reverts it.`] : []),
       ...(runs || left.length === 0 ? [] : [`Unlike this plan, ${repair} also ${listSome(left)}.`]),
       ...(runs && existing !== undefined ? accessRemarks(planned.before, after, existing) : []),
+      ...(gone.length === 0
+        ? []
+        : [
+            `An earlier deploy has applied dropDatabases to ${listSome(gone.map(shownName))}: remove that from the list.`,
+          ]),
       ...sessions.remarks,
       ...(facts.access?.remarks ?? []),
       ...releaseRemarks(released, then),
@@ -147,12 +157,10 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
   };
 }
 
-/** The rights before and after the deploy. Without the cluster, the declarations stand for it. */
-export function worldsOf({ before, after, runs }: PlannedCatalog, existing: Existing | undefined): [World, World] {
-  const present = existing ?? nothingExists;
-  const made = (declared: Catalog) => worldAfter(worldOf(present), changesOf(declared, present));
-  const now = existing === undefined ? made(before) : worldOf(existing);
-  return [now, runs ? made(after) : now];
+/** The rights before and after the deploy. */
+export function worldsOf({ after, runs }: PlannedCatalog, existing: Existing): [World, World] {
+  const now = worldOf(existing);
+  return [now, runs ? worldAfter(now, changesOf(after, existing)) : now];
 }
 
 /** PostgreSQL asks all clients for a certificate, or none. A new cluster has no client yet. */
@@ -161,19 +169,6 @@ function certificateWarnings({ roles }: Catalog, existing: Existing): string[] {
   if (existing.roles.size === 0 || asksNow || !roles.some((role) => role.login && role.clientCertificate)) return [];
   return [
     'The servers begin to ask every client for a certificate: one that presents an unrelated one is refused, also with a password.',
-  ];
-}
-
-/** Without the cluster, only what the edit adds can be named. */
-function editsOf({ before, after }: PlannedCatalog): Change[] {
-  const made = changesOf(before, nothingExists);
-  const isMade = (change: Change) =>
-    (change.kind === 'create-role' && before.roles.some(({ name }) => name === change.role)) ||
-    (change.kind === 'create-database' && before.databases.some(({ name }) => name === change.database)) ||
-    made.some((one) => isDeepStrictEqual(one, change));
-  return [
-    ...changesOf(after, nothingExists).filter((change) => !isMade(change)),
-    ...after.drop.map((database) => ({ kind: 'drop-database', database }) as const),
   ];
 }
 

@@ -23,6 +23,7 @@ import {
   type PlannedCatalog,
 } from '../../plan/catalog.js';
 import { demotions } from '../../plan/demotions.js';
+import { asDeployed } from '../../plan/deployed-catalog.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { factsOf, type ReviewInput } from '../../plan/situation.js';
 import { checkAccess } from './access-checks.js';
@@ -50,8 +51,8 @@ export async function checkCatalog(
   found: Found,
   context: Context,
 ): Promise<{ catalog?: CatalogReview; unchecked: readonly string[] }> {
-  const { changes, held } = found;
-  const { plan, cluster } = context;
+  const { changes, held, restore } = found;
+  const { plan, cluster, withDocker } = context;
   // without `cluster`, the hooks are another version's or there are none
   const planned = cluster && changes.declared.length > 0 ? plannedCatalog(plan) : undefined;
   if (planned === undefined) return { unchecked: [] };
@@ -64,15 +65,21 @@ export async function checkCatalog(
     unchecked = [],
   } = await read(planned, found, context);
   const isProtected = changes.protection.after || (held === undefined ? changes.protection.before : held.length > 0);
+  // No deploy follows a review without Docker. A backup, or a standby cluster's source, may have what was dropped.
+  const mayDiffer = planned.hasFailed || restore?.acts === true || cluster?.standbyOf !== undefined;
+  const trustsState = existing === undefined && !withDocker && !mayDiffer;
+  const believed = trustsState ? asDeployed(planned.before) : existing;
   const catalog = reviewCatalog(planned, {
     access: await checkAccess(planned, found, context, { existing, clients: sessions?.clients ?? [] }),
     existing,
+    trustsState,
     owned,
     sessions,
-    obstacles: [...(existing ? obstaclesOf(planned.after, existing, isProtected) : []), ...obstacles],
+    obstacles: [...(believed ? obstaclesOf(planned.after, believed, isProtected) : []), ...obstacles],
     repair: commandName('start'),
   });
-  if (planned.runs || rolesToWrite(plan).length > 0) return { catalog: { ...catalog, unwritable }, unchecked };
+  if (planned.runs || rolesToWrite(plan).length > 0 || !withDocker)
+    return { catalog: { ...catalog, unwritable }, unchecked };
   // the deploy does not depend on it
   const remarks = unchecked.map((what) => `Not known: ${withoutCredentials(what)}`);
   return { catalog: { ...catalog, remarks: [...catalog.remarks, ...remarks] }, unchecked: [] };
@@ -88,7 +95,8 @@ async function read(planned: PlannedCatalog, found: Found, context: Context): Pr
   const primary = situation.kind === 'live' ? primaryOf(situation.view)?.endpoint : undefined;
   try {
     if (factsOf(found).first) return await beforeFirstDeploy(planned.after, context);
-    if (situation.kind !== 'live' || primary === undefined) return unknown('no primary answers');
+    if (situation.kind !== 'live' || primary === undefined)
+      return unknown(context.withDocker ? 'no primary answers' : 'that takes Docker');
     return await withLive({ prefix }, async (live) => {
       const query = queryOf(live, primary);
       const reading = await readPrimary(planned, query, found, context);
