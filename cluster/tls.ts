@@ -70,6 +70,12 @@ export function declaredTls(settings: ClusterSettings, topology: ClusterTopology
   };
 }
 
+/** Those of `tls.names` that a certificate of the cluster's CA would not have anyway. */
+export function furtherNames({ names }: Pick<DeclaredTls, 'names'>, topology: ClusterTopology): string[] {
+  const own = [...ownHosts(topology), ...possibleNames(topology)];
+  return names.filter((name) => !own.includes(name));
+}
+
 /** A deploy names what is wrong with the file. */
 function readableIn(pem: string): X509Certificate[] {
   try {

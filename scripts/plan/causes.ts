@@ -49,7 +49,7 @@ export function postgresCauses(before: string, after: string): Cause[] {
 }
 
 /** Placeholder for a setting without a value. */
-const unset = 'unset';
+export const unset = 'unset';
 
 /** The PostgreSQL settings among `causes`; unset values become undefined. */
 export function settingChanges(causes: readonly Cause[]) {

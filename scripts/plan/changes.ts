@@ -8,6 +8,8 @@ import { variablesIn } from '../../cluster/settings/traces.js';
 import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
 import { backupChange, parseBackupSettings, type BackupChange } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';
+import { declarationOf } from './declaration.js';
+import { editsIn, type Edits } from './edits.js';
 import { hooksOf, type PlannedHooks } from './hooks.js';
 import { leftoverIn, type Leftover } from './leftover-restore.js';
 import { markerIn } from './marker.js';
@@ -44,6 +46,7 @@ export interface NodeChange {
 export interface ClusterChanges {
   /** Whether Terraform would change anything. */
   readonly any: boolean;
+  readonly edits: Edits;
   /** Every server that is deployed or declared, by id. */
   readonly nodes: readonly NodeChange[];
   /** Node ids before and after the deploy. */
@@ -133,7 +136,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     (plan.resources.get(markerAddress('begin-empty'))?.action ?? 'none') !== 'none' ||
     changesVersion({ version }) ||
     nodes.some(({ action }) => action !== 'none');
-  return {
+  const changes = {
     any: changed,
     nodes,
     deployed,
@@ -163,6 +166,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     loss: plan.loss,
     addresses: addressesOf(plan),
   };
+  return { ...changes, edits: editsIn(plan, changes, declarationOf(prefix, plan)?.cluster) };
 }
 
 /** A trigger of the hook Version, before and after the deploy. */

@@ -15,7 +15,7 @@ function markerOf(cluster: string): string {
 
 /** @param raw Terraform's own plan output */
 export function reviewMarkdown(review: Review, raw: string): string {
-  const head = blocks([markerOf(review.cluster), reviewText(review)]);
+  const head = blocks([markerOf(review.cluster), textOf(review, true)]);
   // Even a review of nine servers and their settings is far below this limit.
   return `${folded(truncate(head, maximumBytes / 2), raw)}\n`;
 }
@@ -27,17 +27,38 @@ export function reviewsMarkdown(reviews: readonly Review[]): string {
   return `${truncate(blocks(sorted.map((review) => reviewMarkdown(review, '').trimEnd())), maximumBytes - 500)}\n`;
 }
 
-/** The review alone, without the comment marker and the raw plan. */
+/** The review alone, without the comment marker and the raw plan. That from the state is for a pull request, so it folds. */
 export function reviewText(review: Review): string {
+  return textOf(review, review.stateOnly === true);
+}
+
+function textOf(review: Review, isFolded: boolean): string {
+  const { cluster, level, verdict, dangers, cares, remarks, unknown, stateOnly = false } = review;
+  const risks = [...dangers, ...cares];
+  const title = level === 'careful' && risks.length === 0 ? 'Unchecked' : titles[level];
+  const findings = stateOnly && risks.length > 0 ? [`**Risks**: ${risks.join(' ')}`] : risks;
+  const rest = blocks(
+    level === 'none' ? [quorumTable(review), bullets(machinesLine(review)), zonesSection(review)] : details(review),
+  );
+  const unasked = 'Not checked: this review has asked no machine. The deploy makes the full one';
   return blocks([
-    `## Plan for cluster \`${review.cluster}\``,
-    `**${titles[review.level]}**: ${review.verdict}`,
-    bullets([...review.dangers, ...review.cares, ...review.remarks]),
-    ...(review.level === 'none'
-      ? [quorumTable(review), bullets(machinesLine(review)), zonesSection(review)]
-      : details(review)),
-    review.unknown.length === 0 ? '' : blocks(['### Not known', bullets(review.unknown)]),
+    `## Plan for cluster \`${cluster}\``,
+    `**${title}**: ${verdict}\n${bullets([...editLine(review), ...findings, ...remarks])}`.trimEnd(),
+    isFolded ? fold('Quorum, steps and servers', rest) : rest,
+    stateOnly ? fold(unasked, bullets(unknown)) : unknown.length === 0 ? '' : `### Not known\n\n${bullets(unknown)}`,
   ]);
+}
+
+/** With the longest values, the line still leaves room for the risks. */
+const mostEdits = 40;
+
+function editLine({ edits }: Review): string[] {
+  if (edits.length === 0) return [];
+  const shown = edits.slice(0, mostEdits).map(({ setting, from, to = '' }) => {
+    return `${code(setting)} ${from === undefined ? '(old value not known)' : code(from)} → ${code(to)}`;
+  });
+  const more = edits.length > mostEdits ? [`${edits.length - mostEdits} more, which --json lists`] : [];
+  return [`**Edit**: ${[...shown, ...more].join('; ')}`];
 }
 
 /** The comment to post when the review fails. @param cluster undefined if the plan did not tell */
@@ -167,8 +188,11 @@ function folded(head: string, raw: string): string {
   if (raw === '') return head;
   const body = truncate(raw.trim(), maximumBytes - bytes(head) - 500);
   const fence = fenceFor(body);
-  const details = `<details><summary>Terraform's plan of stack cluster</summary>\n\n${fence}text\n${body}\n${fence}\n\n</details>`;
-  return blocks([head, details]);
+  return blocks([head, fold("Terraform's plan of stack cluster", `${fence}text\n${body}\n${fence}`)]);
+}
+
+function fold(summary: string, body: string): string {
+  return blocks([`<details><summary>${summary}</summary>`, body, '</details>']);
 }
 
 /** Truncates `text` to `limit` bytes at a line boundary. */
@@ -182,7 +206,13 @@ function truncate(text: string, limit: number): string {
     if (used > limit) break;
     kept.push(line);
   }
-  return [...kept, `… ${count(lines.length - kept.length, 'more line')}: ${commandName('plan')} shows them`].join('\n');
+  // a fold that is cut short would hide the last line
+  const isOpen = kept.findLast((line) => /^<\/?details>/.test(line))?.startsWith('<details>') === true;
+  return [
+    ...kept,
+    ...(isOpen ? ['', '</details>', ''] : []),
+    `… ${count(lines.length - kept.length, 'more line')}: ${commandName('plan')} shows them`,
+  ].join('\n');
 }
 
 function bytes(text: string): number {

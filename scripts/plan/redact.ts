@@ -1,4 +1,5 @@
 /** Redacts secrets from output, since a plan contains everything that users put in their settings. Pure. */
+import { withoutAgeKeys } from '../../base/env-syntax.mjs';
 
 const hidden = '(hidden)';
 const secretName = /pass(?:word|wd|phrase)|secret|token|credential|(?:api|access|private|encryption)_?key/i;
@@ -12,7 +13,8 @@ const credentials = /(\b[a-z][a-z0-9+.-]*:\/\/[^\s:/@]*:)[^\s/@]+(?=@)/gi;
 
 /** A setting's value, redacted if it looks secret. */
 export function shownValue(name: string, value: string): string {
-  return secretName.test(name) ? hidden : withoutCredentials(value);
+  const isKey = /[._]key$/i.test(name) || value.includes('PRIVATE KEY-----');
+  return isKey || secretName.test(name) ? hidden : withoutAgeKeys(withoutCredentials(value));
 }
 
 /** Redacts anything in `text` that looks like a credential. */

@@ -21,7 +21,7 @@ export function declaredVoters({ declared, nodes }: ClusterChanges, facts: Votin
 }
 
 /** Ids of the servers that were deployed as voters, for a cluster that cannot be asked. */
-export function deployedVoters({ deployed, nodes }: ClusterChanges): number[] {
+export function deployedVoters({ deployed, nodes }: Pick<ClusterChanges, 'deployed' | 'nodes'>): number[] {
   const wasReplica = (node: NodeChange) =>
     node.causes.some(({ setting }) => setting === 'reportReplicas') ? getsVote(node) : node.reportReplica === true;
   return deployed.filter((id) => !nodes.some((node) => node.id === id && wasReplica(node)));

@@ -38,6 +38,8 @@ export interface Review {
   readonly level: Level;
   readonly outcome: Outcome;
   readonly verdict: string;
+  /** The settings that differ from the deployed ones. One without `from` may differ: the state does not have its value. */
+  readonly edits: readonly Cause[];
   readonly dangers: readonly string[];
   readonly cares: readonly string[];
   /** Existing conditions that the plan does not cause. */
@@ -64,6 +66,8 @@ export interface Review {
   readonly reportReplicas?: string;
   /** What could not be found out. */
   readonly unknown: readonly string[];
+  /** @default - the machines were asked */
+  readonly stateOnly?: true;
 }
 
 export function review(input: ReviewInput): Review {
@@ -84,6 +88,8 @@ export function review(input: ReviewInput): Review {
     level,
     outcome,
     verdict,
+    // what an unfinished first deploy has made is no earlier declaration
+    edits: stays === undefined || (facts.first && changes.marker === undefined) ? [] : changes.edits.made,
     dangers,
     cares,
     remarks: [

@@ -1,8 +1,9 @@
 /** What a deploy means for clients of the poolers, and for Prometheus. Pure. */
 import { portsInside } from '../../cluster/endpoints.js';
 import { hookAddress } from '../../cluster/hooks.js';
-import { onMachine } from '../../cluster/hosts.js';
+import { eachMachine, onMachine } from '../../cluster/hosts.js';
 import { isInRange } from '../../cluster/settings/subnet.js';
+import { variablesIn } from '../../cluster/settings/traces.js';
 import { maximumNodes, nodeName } from '../../cluster/topology.js';
 import type { ResourceChange, TerraformPlan } from './terraform-plan.js';
 
@@ -10,6 +11,9 @@ const machineIds = Array.from({ length: maximumNodes }, (_, index) => index + 1)
 
 /** RFC 1918, and the shared range that VPNs use. */
 const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'];
+
+/** Those that every machine has. */
+const sharedAddresses = ['127.0.0.1', '0.0.0.0'];
 
 const bypass = "Docker's ports bypass the input rules of a firewall.";
 
@@ -29,6 +33,34 @@ export function companionsOf({ resources }: Pick<TerraformPlan, 'resources'>): P
     return change === undefined ? [] : [[`docker_container.${name}`, change] as const];
   });
   return { resources: new Map([...resources, ...standing]) };
+}
+
+type Settings = Record<string, unknown>;
+
+/** The settings that the companions show, before and after. One that is stopped or gone does not show the deployed ones. */
+export function companionSettings(plan: Pick<TerraformPlan, 'resources' | 'gone'>): [Settings, Settings] {
+  const { resources } = companionsOf(plan);
+  const showing = Object.entries({ pooler: 'rw', exporter: 'exporter' }).flatMap(([setting, name]) => {
+    const change = resources.get(`docker_container.${name}`);
+    if (change === undefined || plan.gone.has(change.address)) return [];
+    return change.before !== undefined && portOf(change.before) === undefined ? [] : [{ setting, ...change }];
+  });
+  // without hosts, the servers show it
+  const bound = showing.find(({ address, before, after }) => /-\d$/.test(address) && before && after);
+  const settingsOn = (side: 'before' | 'after'): Settings => {
+    const [ip] = addressesIn(bound?.[side]);
+    const own = showing.map(({ setting, [side]: attributes }): [string, unknown] => {
+      const texts = {
+        port: portOf(attributes),
+        sessionPort: sessionPortOf(attributes),
+        connections: variablesIn(attributes?.['env']).get('PGRAFT_POOL_SIZE'),
+      };
+      const numbers = Object.entries(texts).flatMap(([name, text]) => (text ? [[name, Number(text)] as const] : []));
+      return [setting, attributes && Object.fromEntries(numbers)];
+    });
+    return { ...Object.fromEntries(own), bindAddress: ip && (sharedAddresses.includes(ip) ? ip : eachMachine) };
+  };
+  return [settingsOn('before'), settingsOn('after')];
 }
 
 /** Undefined if the poolers do not change. */
@@ -103,7 +135,7 @@ export function cutOffBy({ resources }: Pick<TerraformPlan, 'resources'>): strin
 function movedOnMachine({ address, before, after }: ResourceChange, setting: string, who: string): string[] {
   const [[from], [to]] = [addressesIn(before), addressesIn(after)];
   if (!/-\d$/.test(address) || from === undefined || to === undefined || [from, '0.0.0.0'].includes(to)) return [];
-  const words = (ip: string) => (['127.0.0.1', '0.0.0.0'].includes(ip) ? ip : "each machine's address");
+  const words = (ip: string) => (sharedAddresses.includes(ip) ? ip : "each machine's address");
   return [`${setting} goes from ${words(from)} to ${words(to)}. ${who} are cut off unless they use that.`];
 }
 

@@ -44,6 +44,8 @@ export interface ReviewInput {
   readonly preferred?: readonly number[] | undefined;
   /** As declared. @default - it is not set */
   readonly standbyOf?: StandbySettings | undefined;
+  /** No machine was asked, on purpose. @default false */
+  readonly stateOnly?: boolean;
   /** Why Terraform has trusted its state. @default - it has refreshed it, or the situation tells why not */
   readonly unrefreshed?: string | undefined;
   readonly others: readonly DeployedCluster[];

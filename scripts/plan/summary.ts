@@ -7,7 +7,7 @@ import type { Procedure } from './procedure.js';
 import { declaredVoters, isForReports, reportReplicaClauses } from './report-replicas.js';
 import type { Level } from './review.js';
 import type { Facts, ReviewInput } from './situation.js';
-import { containers, count, list } from './format.js';
+import { containers, count, list, listSome } from './format.js';
 import { upgradeOf } from './upgrade.js';
 
 interface HeadlineInput {
@@ -51,7 +51,7 @@ function first(
 
 function changeClause(input: ReviewInput, { voters }: Facts, { replaced: emptied }: DataReview): string {
   const { changes, catalog } = input;
-  const { nodes, deployed, backups, protection, image, unfinished } = changes;
+  const { nodes, deployed, backups, protection, image, unfinished, edits } = changes;
   const turnsBackups = backups !== undefined && (backups.before === undefined || backups.after === undefined);
   // that setting comes and goes with the backups
   const reloads = changes.reloads.filter(
@@ -97,10 +97,14 @@ function changeClause(input: ReviewInput, { voters }: Facts, { replaced: emptied
   if (parts.length === 0 && changes.poolers !== undefined) parts.push('changes the poolers');
   if (parts.length === 0 && changes.exporter !== undefined) parts.push('changes the exporter');
   if (parts.length === 0 && emptied.length > 0) parts.push(`recreates ${list(emptied)}`);
+  if (parts.length === 0 && edits.made.length > 0)
+    parts.push(`changes ${listSome(edits.made.map(({ setting }) => setting))}`);
   if (parts.length === 0 && image !== undefined) parts.push(`builds the image ${image}`);
   if (parts.length === 0 && unfinished.length > 0) parts.push('resumes an unfinished deploy');
   if (changesVersion(changes))
     parts.push(`records version ${String(changes.version.after)} in place of ${String(changes.version.before)}`);
+  if (parts.length === 0 && edits.unrecorded.some(({ setting }) => setting === 'standbyOf'))
+    parts.push('changes standbyOf, or another setting of which the state has only a hash');
   return parts.length === 0 ? 'changes nothing that the servers notice' : parts.join(', and ');
 }
 

@@ -131,7 +131,10 @@ function restoreWarnings({ restore }: ReviewInput): Finding[] {
 }
 
 /** Safe is a promise that the deploy succeeds, so it needs every check. */
-function uncheckedWarnings({ changes, situation, unchecked = [] }: ReviewInput, { first }: Facts): Finding[] {
+function uncheckedWarnings(
+  { changes, situation, unchecked = [], stateOnly }: ReviewInput,
+  { first }: Facts,
+): Finding[] {
   const unread = situation.kind === 'unknown' && (first || !asksServers(changes));
   return [
     ...(changes.sentUnknown && !first
@@ -142,7 +145,7 @@ function uncheckedWarnings({ changes, situation, unchecked = [] }: ReviewInput, 
           ),
         ]
       : []),
-    ...(unread || unchecked.length > 0
+    ...(stateOnly !== true && (unread || unchecked.length > 0)
       ? [doubt('The deploy may still fail: not everything could be checked (see "Not known").')]
       : []),
   ];
@@ -162,7 +165,9 @@ function obstacleWarning(obstacle: string, refuses: boolean): Finding {
 }
 
 /** The hooks check health themselves, and take no server down until the cluster is healthy. */
-function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Finding[] {
+function healthWarnings({ changes, situation, stateOnly }: ReviewInput, facts: Facts): Finding[] {
+  // that review never knows it, and says so once
+  if (stateOnly === true) return [];
   const { first, voters, up, problems, stopped } = facts;
   if (first || situation.kind === 'absent' || !asksServers(changes) || silentMachines(situation).length > 0) return [];
   if (situation.kind === 'unknown') {

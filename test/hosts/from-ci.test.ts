@@ -161,7 +161,7 @@ it('reviews a pull request without ssh and docker, and never calls it Safe', asy
   const runner = newRunner(setting);
   const { status, output } = await runner.job('github', 'plan');
   expect(status, output).toBe(0);
-  expect(runner.comment()).toMatch(/\*\*Careful\*\*: .*work_mem[^]*has asked no machine[^]*### Not known/);
+  expect(runner.comment()).toMatch(/\*\*Unchecked\*\*: .*work_mem.*\n.*→ `8MB`[^]*has asked no machine/);
   expect(runner.called()).toBe('');
 });
 

@@ -1,5 +1,4 @@
 /** The review of deploys with hosts. Its plans are the differences between two stacks that the construct has declared. */
-import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { PgraftCluster, type PgraftClusterProps } from '../../index.js';
 import type { ClusterView } from '../../scripts/access/view.js';
@@ -9,33 +8,15 @@ import { reviewText } from '../../scripts/plan/markdown.js';
 import { review } from '../../scripts/plan/review.js';
 import { hostsIn, machinesIn, three, viewOn, withSilentMachine, type States } from '../unit/scripts/fake-machines.js';
 import { synthesizeOwn } from './own-stack.js';
+import { planBetween } from './plan-between.js';
 
 function declare(states: States, props: PgraftClusterProps) {
-  const { resource, text } = synthesizeOwn(
-    (stack) => new PgraftCluster(stack, 'pgraft', { hosts: hostsIn(states), ...props }).credentials,
-  );
-  const isAttribute = ([key]: [string, unknown]) => !['//', 'provisioner', 'depends_on', 'lifecycle'].includes(key);
-  const blocks = Object.entries(resource).flatMap(([type, named]) =>
-    Object.entries(named).map(
-      ([name, block]) => [`${type}.${name}`, Object.fromEntries(Object.entries(block).filter(isAttribute))] as const,
-    ),
-  );
-  const { removed = [] } = JSON.parse(text) as { removed?: { from: string }[] };
-  return { blocks: new Map(blocks), forgotten: removed.map(({ from }) => from) };
+  return synthesizeOwn((stack) => new PgraftCluster(stack, 'pgraft', { hosts: hostsIn(states), ...props }).credentials);
 }
 
 function planned(states: States, props: PgraftClusterProps): string {
   const pooled = { pooler: true, exporter: true };
-  const [deployed, { blocks, forgotten }] = [declare(three, pooled).blocks, declare(states, { ...pooled, ...props })];
-  const changes = [...new Set([...deployed.keys(), ...blocks.keys()])].map((address) => {
-    const [before = null, after = null] = [deployed.get(address), blocks.get(address)];
-    const kept = isDeepStrictEqual(before, after) ? ['no-op'] : ['delete', 'create'];
-    const gone = [forgotten.includes(address) ? 'forget' : 'delete'];
-    const actions = before === null ? ['create'] : after === null ? gone : kept;
-    const [type, name] = address.split('.');
-    return { address, type, name, change: { actions, before, after, after_unknown: {} } };
-  });
-  return JSON.stringify({ format_version: '1.2', resource_changes: changes });
+  return planBetween(declare(three, pooled), declare(states, { ...pooled, ...props }));
 }
 
 function reviewed(states: States, view: ClusterView, props: PgraftClusterProps = {}) {

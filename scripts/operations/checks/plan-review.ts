@@ -133,8 +133,7 @@ export async function reviewsOf(
     // the record has the machines of a cluster that the plan no longer declares
     const variables = { PGRAFT_PREFIX: planned.prefix, ...declarationOf(planned.prefix, planned.plan)?.variables };
     await withVariables(variables, async () => {
-      const made = await inOneReading(async () => reviewOf(planned, beside, options));
-      all.reviews.push(options.stateOnly ? fromStateAlone(made) : made);
+      all.reviews.push(await inOneReading(async () => reviewOf(planned, beside, options)));
       all.secrets.push(...knownSecrets(planned.prefix));
     });
   }
@@ -157,7 +156,7 @@ async function reviewOf(
     );
   const found = await gather(prefix, situation, { plan, cluster, standalone: false, deleted: beside.removed });
   const destroys = declaration !== undefined && found.changes.declared.length === 0;
-  return review({
+  const made = review({
     ...found,
     ...beside,
     shrinkBelowMajority,
@@ -165,8 +164,10 @@ async function reviewOf(
     mishap,
     upstream,
     unrefreshed,
+    stateOnly,
     others: [],
   });
+  return stateOnly ? fromStateAlone(made, found.changes.edits) : made;
 }
 
 /** Runs `work` with the variables that the cluster's hooks have. An empty variable counts as unset. */

@@ -56,10 +56,10 @@ export const edit: Step = {
     const roles = { ...example.roles, auditor: { readOnly: ['shop'] } };
     team.edit('east', { postgresSettings: { work_mem: '9MB' }, roles });
     const review = await team.type(2, ['plan', '--state-only'], { env: reviewerLogin });
-    expect(review.stdout).toContain('work_mem');
+    expect(review.stdout).toMatch(/\*\*Unchecked\*\*.*\n.*work_mem` `unset` → `9MB`.*`roles\.auditor`/);
     expect(await team.askEach('show work_mem')).not.toContain('9MB');
 
-    expect(await team.must('deploy')).toContain('**Safe**');
+    expect(await team.must('deploy')).toMatch(/\*\*Safe\*\*[^]*will perform the following actions/);
     expect(await team.askEach('show work_mem')).toEqual(['9MB', '9MB', '9MB']);
     await team.clients.learnPassword('auditor');
     const auditor = team.clients.login('auditor');

@@ -4,7 +4,8 @@ import { fromStateAlone } from '../../../../scripts/plan/limits.js';
 import type { Review } from '../../../../scripts/plan/review.js';
 
 const reviewed = (level: Review['level'], outcome: Review['outcome'] = 'succeeds') =>
-  ({ cluster: 'shop', level, outcome, verdict: 'as planned', cares: [], remarks: [] }) as unknown as Review;
+  ({ cluster: 'shop', level, outcome, verdict: 'as planned', edits: [], cares: [], unknown: [] }) as unknown as Review;
+const noEdits = { made: [], unrecorded: [], lacking: [] };
 
 describe('the command deploy', () => {
   it.each([
@@ -33,12 +34,11 @@ describe('a review from the state alone', () => {
     ['careful', 'careful'],
     ['dangerous', 'dangerous'],
   ] as const)('turns %s into %s, promises no success, and says why', (level, becomes) => {
-    const limited = fromStateAlone(reviewed(level));
-    expect(limited).toMatchObject({ level: becomes, outcome: 'unknown' });
-    expect([...limited.cares, ...limited.remarks].join()).toContain('has asked no machine');
+    const limited = fromStateAlone(reviewed(level), noEdits);
+    expect(limited).toMatchObject({ level: becomes, outcome: 'unknown', stateOnly: true });
   });
 
   it('keeps a refusal that the code shows', () => {
-    expect(fromStateAlone(reviewed('dangerous', 'refused')).outcome).toBe('refused');
+    expect(fromStateAlone(reviewed('dangerous', 'refused'), noEdits).outcome).toBe('refused');
   });
 });

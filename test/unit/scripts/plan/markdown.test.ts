@@ -12,8 +12,15 @@ describe('a comment', () => {
     expect(Buffer.byteLength(text)).toBeLessThan(60_000);
     expect(Buffer.byteLength(text)).toBeGreaterThan(40_000);
     expect(text).toMatch(/… \d+ more lines: npm run plan shows them/);
-    expect(text.match(/<details>/g)).toHaveLength(1);
-    expect(text.match(/<\/details>/g)).toHaveLength(1);
+    expect(text.match(/<details>/g)).toHaveLength(2);
+    expect(text.match(/<\/details>/g)).toHaveLength(2);
+  });
+
+  it('does not hide in a fold that it is cut short', () => {
+    const review = plannedFrom({ ...deployed, nodes: 9 });
+    const steps = Array.from({ length: 2_000 }, () => 'a step that is one of too many');
+    const text = reviewMarkdown({ ...review, procedure: { ...review.procedure, steps } }, '');
+    expect(text).toMatch(/<\/details>\n\n… \d+ more lines: .*\n$/);
   });
 
   it('is not broken by what users write into their settings', () => {
