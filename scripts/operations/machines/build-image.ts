@@ -30,6 +30,8 @@ const patience = 3_600;
 const shownLines = 40;
 /** How Docker's builders, the classic one and BuildKit, announce a step. */
 const step = /^(?:Step \d+\/\d+ : |#\d+ \[[^\]]*\d+\/\d+\] )(.+)$/;
+/** Characters. A builder announces a RUN with its whole script. */
+const longestStep = 60;
 
 interface BuildTools {
   readonly docker: Engines;
@@ -131,7 +133,8 @@ async function buildOn(engine: Engine, wanted: Build, progress: (line: string) =
   const { ok, log } = await engine.build({ ...wanted, options }, (text) => {
     for (const line of text.split('\n')) {
       const [, what] = step.exec(line) ?? [];
-      if (what !== undefined) progress(`waiting for the image: ${what}`);
+      if (what === undefined) continue;
+      progress(`waiting for the image: ${what.length > longestStep ? `${what.slice(0, longestStep)}…` : what}`);
     }
   });
   if (!ok && engine.machine === undefined) throw new UserError(`the image cannot be built:${endOf(log)}`);

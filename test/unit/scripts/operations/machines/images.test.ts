@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Machine } from '../../../../../cluster/hosts.js';
 import { Engine } from '../../../../../scripts/access/engine.js';
 import { clusterDirectory } from '../../../../../scripts/lib/paths.js';
+import { lineReport } from '../../../../../scripts/lib/report.js';
 import { isFree } from '../../../../../scripts/preflight/guards.js';
 import { buildCompanionImage, buildImage } from '../../../../../scripts/operations/machines/build-image.js';
 import { tryPorts } from '../../../../../scripts/operations/machines/try-ports.js';
@@ -26,6 +27,18 @@ describe('the image on the machines', () => {
     expect([machines.ran('build'), machines.ran('tag')]).toEqual([[1], [2, 3]]);
     expect(new Set([1, 2, 3].map((id) => machines.read(id, 'image'))).size).toBe(1);
     expect(await provide(machines)).toEqual([]);
+  });
+
+  it("is announced step by step, without a step's whole script", async () => {
+    const steps = `#5 [build 2/9] RUN apt-get update${' && true'.repeat(100)}\n#6 [build 3/9] COPY node /node\n`;
+    const machines = new ScriptedMachines(threeMachines).put('down', [0]).put('steps', [1], steps);
+    const lines: string[] = [];
+    const report = lineReport((line) => lines.push(line));
+    await buildImage(server, { docker: machines.docker, report, local: new Engine('Docker', machines.transport(0)) });
+    expect(lines.slice(0, 2)).toEqual([
+      expect.stringMatching(/^ {2}waiting for the image: RUN apt-get update.{42}…$/),
+      '  waiting for the image: COPY node /node',
+    ]);
   });
 
   it.each(['pooler', 'exporter'] as const)('of the %s is built once for hooks that run at once', async (companion) => {
