@@ -52,6 +52,18 @@ export function engineVariables(env: Environment = process.env): Record<string, 
   return { ...named, ...secure, DOCKER_HOST: host };
 }
 
+/**
+ * The engine of docker's current context, with the variables that lead to it, if `env` leads to the default socket
+ * instead. That is where a user's provider without a `host` goes.
+ */
+export function ignoredContext(env: Environment): (DockerEngine & { variables: Record<string, string> }) | undefined {
+  if (env['DOCKER_HOST'] !== defaultHost) return undefined;
+  const unset = { ...env, DOCKER_HOST: '' };
+  const engine = chosenEngine(unset);
+  if (engine === undefined || engine.host === defaultHost || isRemote(engine.host)) return undefined;
+  return { ...engine, variables: engineVariables(unset) };
+}
+
 /** An error message if the engine is remote, because its servers could not be reached from here. */
 export function unreachable(engine: DockerEngine | undefined): string | undefined {
   if (engine === undefined || !isRemote(engine.host)) return undefined;

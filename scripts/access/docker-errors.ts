@@ -58,15 +58,19 @@ export function dockerAt(machine: Pick<Machine, 'ssh'> | undefined): string {
 
 export const engineFix = 'start Docker, or see "docker info" for what is wrong with it';
 
-/** Cause and fix if docker's error `problem` is about access to `engine`; undefined for other errors. */
-export function engineProblem(engine: string, problem: string): string | undefined {
+/**
+ * Cause and fix if docker's error `problem` is about access to `engine`; undefined for other errors.
+ *
+ * @param otherEngine the fix if the user probably means another engine
+ */
+export function engineProblem(engine: string, problem: string, otherEngine?: string): string | undefined {
   const right = permissionFix(problem);
-  if (right !== undefined) return `this user has no right to use ${engine}: ${problem}; ${right}`;
+  if (right !== undefined) return `this user has no right to use ${engine}: ${problem}; ${otherEngine ?? right}`;
   const version = versionFix(problem);
   if (version !== undefined) return `the docker command here does not fit ${engine}: ${problem}; ${version}`;
-  return unreachableEngine.test(problem) ? silence(engine, problem) : undefined;
+  return unreachableEngine.test(problem) ? silence(engine, problem, otherEngine) : undefined;
 }
 
-export function silence(engine: string, problem: string): string {
-  return `${engine} does not answer: ${problem}; ${engineFix}`;
+export function silence(engine: string, problem: string, fix = engineFix): string {
+  return `${engine} does not answer: ${problem}; ${fix}`;
 }

@@ -87,7 +87,7 @@ export class Engine {
     const outcome = outcomeOf(ended, what, deadline);
     if (outcome.ok) return outcome;
     const isExitUnknown = ended.exitCode === unknownExitCode && ended.stderr.trim() === '';
-    const problem = isExitUnknown ? await this.whyUnreachable() : engineProblem(this.name, outcome.problem);
+    const problem = isExitUnknown ? await this.whyUnreachable() : this.accessProblem(outcome.problem);
     if (problem !== undefined) throw new UnreachableError(problem);
     const failure = outcome.timedOut === true ? 'unanswered' : failureOf(ended);
     return { ...outcome, ...(failure !== undefined && { failure }) };
@@ -110,7 +110,7 @@ export class Engine {
     try {
       const ended = await this.transport.run(['version', '--format', '{{.Server.Version}}'], { deadline });
       const { ok, problem } = outcomeOf(ended, 'docker version', deadline);
-      return ok ? undefined : (engineProblem(this.name, problem) ?? silence(this.name, problem));
+      return ok ? undefined : (this.accessProblem(problem) ?? silence(this.name, problem));
     } catch (error) {
       if (error instanceof UnreachableError) return error.message;
       throw error;
@@ -219,6 +219,10 @@ export class Engine {
     const variables = environment.flatMap((variable) => ['--env', variable]);
     const args = ['exec', '--interactive', ...terminal, ...variables, container, ...command];
     return this.transport.spawn(args, { stdio: 'inherit' });
+  }
+
+  private accessProblem(problem: string): string | undefined {
+    return engineProblem(this.name, problem, this.transport.otherEngine?.());
   }
 
   /** @throws UnreachableError at any failure but an absence that the caller expects */

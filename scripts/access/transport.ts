@@ -1,8 +1,9 @@
 /** The way to an engine and its machine. No other module starts `docker`, and only those for SSH open connections too. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
+import { ignoredContext } from '../../cluster/docker-engine.js';
 import type { Endpoint } from '../../cluster/endpoints.js';
-import { $, killCommand, type Ended, type Outcome, type Shell } from '../lib/shell.js';
+import { $, killCommand, quote, type Ended, type Outcome, type Shell } from '../lib/shell.js';
 
 export interface RunOptions {
   /** Milliseconds, after which docker is killed. */
@@ -30,6 +31,8 @@ export interface Transport {
   open?(): Promise<void>;
   /** Runs a script of the POSIX shell on the engine's machine. @default - that is this machine */
   shell?(script: string, deadline: number): Promise<Outcome>;
+  /** How to reach the engine that the user probably means. @default - that is this one */
+  otherEngine?(): string | undefined;
 }
 
 /**
@@ -61,5 +64,11 @@ export function localTransport(shell: Shell = $, env?: NodeJS.ProcessEnv): Trans
     },
     spawn: (args, options) => spawn('docker', args, { ...options, env }),
     connect: ({ host, port }) => connect({ host, port }),
+    otherEngine() {
+      const context = ignoredContext(env ?? process.env);
+      if (context === undefined) return undefined;
+      const assignments = Object.entries(context.variables).map(([name, value]) => `${name}=${quote(value)}`);
+      return `Terraform's provider ignores ${context.source}. For that engine, give the provider no host, and run: export ${assignments.join(' ')}`;
+    },
   };
 }

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { chosenEngine, engineVariables, unreachable } from '../../../cluster/docker-engine.js';
+import { chosenEngine, engineVariables, ignoredContext, unreachable } from '../../../cluster/docker-engine.js';
 
 const colima = 'unix:///home/me/.colima/default/docker.sock';
 
@@ -44,6 +44,17 @@ describe('the Docker engine', () => {
     const usual = { DOCKER_HOST: 'unix:///var/run/docker.sock', DOCKER_CONTEXT: '' };
     expect(engineVariables({ HOME: home, DOCKER_CONTEXT: 'default' })).toEqual(usual);
     expect(engineVariables({ HOME: home, DOCKER_HOST: 'unix:///run/other.sock' })).toEqual({});
+  });
+
+  it('is advised in place of the default socket, if the context in use has another one on this machine', () => {
+    const advised = (current: string, host = 'unix:///var/run/docker.sock') => {
+      writeFileSync(join(home, '.docker', 'config.json'), JSON.stringify({ currentContext: current }));
+      return ignoredContext({ HOME: home, DOCKER_HOST: host, DOCKER_CONTEXT: '' })?.variables;
+    };
+    context('same', 'unix:///var/run/docker.sock');
+    expect(advised('colima')).toEqual({ DOCKER_HOST: colima });
+    expect(advised('colima', 'unix:///run/other.sock')).toBeUndefined();
+    for (const current of ['default', 'same', 'far']) expect(advised(current), current).toBeUndefined();
   });
 
   it('is the default socket when the configuration is missing or unreadable', () => {
