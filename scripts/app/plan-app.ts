@@ -5,14 +5,13 @@ import { join } from 'node:path';
 import { providerVariables } from '../../base/provider-engine.mjs';
 import { isLost, machinesOf } from '../../cluster/hosts.js';
 import type { DeclaredCluster } from '../../cluster/inventory.js';
-import { reportsLoss } from '../../cluster/marker.js';
 import { Engine } from '../access/engine.js';
 import { enginesFor, openEngines, whyUnreachable } from '../access/engines.js';
 import { localTransport } from '../access/transport.js';
 import { cut } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
-import { $, outcomeOf } from '../lib/shell.js';
-import { changesOnly, terraformErrors, withDockerStandIn } from '../lib/terraform-plan.js';
+import { $ } from '../lib/shell.js';
+import { changesOnly, withDockerStandIn } from '../lib/terraform-plan.js';
 import { findTerraform, refreshesWhatItForgets } from '../lib/terraform.js';
 import { reviewsOf } from '../operations/checks/plan-review.js';
 import { clustersIn, otherChangesIn } from '../plan/clusters.js';
@@ -20,26 +19,29 @@ import type { Review } from '../plan/review.js';
 import { choose } from './choose.js';
 import { namedPrefix } from './find-cluster.js';
 import { synthesizeApp, type Stack } from './run-app.js';
+import { runTerraform } from './run-terraform.js';
 
-/** The user's other resources and providers may be slow. */
-const terraformLimit = 1_800_000;
 const engineLimit = 10_000;
 
 /** Neither the app nor the state of its stack has the cluster. */
 export class NotInAppError extends UserError {}
 
 export interface AppPlanOptions {
-  /** @default - the one that has the cluster */
+  /** @default - each that has a cluster; a deploy asks which */
   readonly stack?: string | undefined;
   /** `review` takes no lock on the state. `state-only` also asks no engine. */
   readonly purpose: 'deploy' | 'review' | 'state-only';
 }
 
-export interface AppPlan {
-  readonly stack: Stack;
-  /** The Terraform program, and the variables that it had. */
+export interface App {
+  readonly stacks: readonly [Stack, ...Stack[]];
+  /** The Terraform program, and its variables. */
   readonly terraform: string;
   readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+export interface AppPlan extends Omit<App, 'stacks'> {
+  readonly stack: Stack;
   /** The saved plan. */
   readonly file: string;
   /** Terraform's own description of it. */
@@ -52,19 +54,43 @@ export interface AppPlan {
   readonly unreachable: string | undefined;
 }
 
-/** The saved plan has the whole state, so it exists only while `work` runs. @throws UserError when no plan can be made */
-export async function withAppPlan<T>(options: AppPlanOptions, work: (plan: AppPlan) => Promise<T> | T): Promise<T> {
-  const { purpose } = options;
+/** Synthesizes it. @throws UserError when it fails, or has no stack */
+export async function openApp(): Promise<App> {
   const terraform = await findTerraform($);
-  const stack = await chooseStack(await synthesizeApp(terraform), options.stack);
+  const [first, ...others] = await synthesizeApp(terraform);
+  if (first === undefined) throw new UserError('this app has no stack; declare one, with a PgraftCluster');
+  // unlike the standalone stack, these have the user's TF_WORKSPACE and TF_CLI_ARGS
+  const env = { ...process.env, TERRAFORM_BINARY_NAME: terraform, TF_IN_AUTOMATION: '1', CHECKPOINT_DISABLE: '1' };
+  return { stacks: [first, ...others], terraform, env };
+}
+
+/** As withStackPlan(), for the one stack that the user means. */
+export async function withAppPlan<T>(options: AppPlanOptions, work: (plan: AppPlan) => Promise<T> | T): Promise<T> {
+  const app = await openApp();
+  const stack = options.stack === undefined ? await chooseStack(app) : findStack(app, options.stack);
+  return withStackPlan(app, stack, options, work);
+}
+
+/** The saved plan has the whole state, so it exists only while `work` runs. @throws UserError when no plan can be made */
+export async function withStackPlan<T>(
+  { terraform, env }: App,
+  stack: Stack,
+  options: AppPlanOptions,
+  work: (plan: AppPlan) => Promise<T> | T,
+): Promise<T> {
+  const { purpose } = options;
   for (const warning of stack.warnings) console.error(`warning: ${warning}`);
   const stateOnly = purpose === 'state-only';
   const unreachable = stateOnly ? undefined : await firstUnreachable(stack.clusters);
   const lacksDocker = stateOnly || unreachable !== undefined;
   const isBlind = refreshesWhatItForgets(terraform) && stack.clusters.some(hasLostMachine);
-  // unlike the standalone stack, this one has the user's TF_WORKSPACE and TF_CLI_ARGS
-  const env = { ...process.env, TERRAFORM_BINARY_NAME: terraform, TF_IN_AUTOMATION: '1', CHECKPOINT_DISABLE: '1' };
-  const run = async (args: readonly string[], more = {}) => runTerraform(terraform, args, stack, { ...env, ...more });
+  const run = async (args: readonly string[], more = {}) =>
+    runTerraform(args, {
+      terraform,
+      stack,
+      env: { ...env, ...more },
+      locks: purpose === 'deploy' && args[0] === 'plan',
+    });
   const flags = ['-input=false', '-no-color', ...(purpose === 'deploy' ? [] : ['-lock=false'])];
   const directory = mkdtempSync(join(tmpdir(), 'pgraft-plan-'));
   try {
@@ -83,20 +109,26 @@ export async function withAppPlan<T>(options: AppPlanOptions, work: (plan: AppPl
   }
 }
 
-/** @throws UserError unless the flag, PGRAFT_PREFIX, the app or the user leaves one stack */
-async function chooseStack(stacks: readonly Stack[], wanted: string | undefined): Promise<Stack> {
-  if (wanted !== undefined) {
-    const found = stacks.find(({ name }) => name === wanted);
-    if (found !== undefined) return found;
-    const names = stacks.map(({ name }) => name).join(', ');
-    throw new UserError(`--stack ${JSON.stringify(cut(wanted))}: this app has no such stack; choose one of ${names}`);
-  }
+/** @param wanted the value of --stack @throws UserError when there is none of that name */
+export function findStack({ stacks }: App, wanted: string): Stack {
+  const found = stacks.find(({ name }) => name === wanted);
+  if (found !== undefined) return found;
+  const names = stacks.map(({ name }) => name).join(', ');
+  throw new UserError(`--stack ${JSON.stringify(cut(wanted))}: this app has no such stack; choose one of ${names}`);
+}
+
+/** Those whose code has the cluster of PGRAFT_PREFIX, or without that variable any cluster. */
+export function declaringStacks({ stacks }: App): Stack[] {
   const prefix = namedPrefix();
-  const having = stacks.filter(({ clusters }) => clusters.some((one) => (prefix ?? one.prefix) === one.prefix));
+  return stacks.filter(({ clusters }) => clusters.some((one) => (prefix ?? one.prefix) === one.prefix));
+}
+
+/** @throws UserError unless PGRAFT_PREFIX, the app or the user leaves one stack */
+async function chooseStack(app: App): Promise<Stack> {
+  const [first, ...others] = declaringStacks(app);
   // the state may still have a cluster that the code has lost
-  const [first, ...others] = having.length > 0 ? having : stacks;
-  if (first === undefined) throw new UserError('this app has no stack; declare one, with a PgraftCluster');
-  return choose([first, ...others], { noun: 'stack', nameOf: ({ name }) => name, way: (name) => `--stack ${name}` });
+  const among = first === undefined ? app.stacks : ([first, ...others] as const);
+  return choose(among, { noun: 'stack', nameOf: ({ name }) => name, way: (name) => `--stack ${name}` });
 }
 
 function expectCluster(json: string, { name }: Stack): void {
@@ -123,20 +155,4 @@ async function firstUnreachable(clusters: readonly DeclaredCluster[]): Promise<s
     return whyUnreachable(machines ? enginesFor(cluster.prefix, machines) : openEngines(local()), engineLimit);
   });
   return (await Promise.all(problems)).find((problem) => problem !== undefined);
-}
-
-/** @returns its standard output */
-async function runTerraform(
-  program: string,
-  args: readonly string[],
-  { name, directory }: Stack,
-  env: AppPlan['env'],
-): Promise<string> {
-  const what = `${program} ${args[0] ?? ''}`;
-  const output = await $({ cwd: directory, env, timeout: terraformLimit, input: '' })`${program} ${args}`;
-  const { ok, stdout, problem } = outcomeOf(output, what, terraformLimit);
-  const errors = terraformErrors(output.stderr);
-  // Terraform saves a plan that the marker refuses, and the review explains it
-  if (ok || reportsLoss(errors)) return stdout;
-  throw new UserError(`${what} of stack ${name} failed: ${errors || problem}`);
 }

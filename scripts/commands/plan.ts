@@ -5,8 +5,10 @@ import { loadSettings } from '../../cluster/settings/load.js';
 import { commandName } from '../../base/commands.mjs';
 import { readTextFile } from '../../base/text-file.mjs';
 import { isAboutApp } from '../app/find-cluster.js';
-import { NotInAppError, withAppPlan } from '../app/plan-app.js';
+import { NotInAppError } from '../app/plan-app.js';
+import { reviewStacks, type StackFailure } from '../app/review-stacks.js';
 import { openCommand } from '../lib/command-line.js';
+import { explain } from '../lib/command.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { lineReport } from '../lib/report.js';
@@ -14,7 +16,6 @@ import { knownSecrets } from '../state/secrets.js';
 import { planReview, reviewsOf } from '../operations/checks/plan-review.js';
 import { catchUpForPlan } from '../operations/adoption/catch-up.js';
 import { openDocker } from '../access/docker.js';
-import { besideOthers } from '../plan/limits.js';
 import { errorMarkdown, reviewMarkdown, reviewsMarkdown, reviewText } from '../plan/markdown.js';
 import { withoutCredentials, withoutSecrets } from '../plan/redact.js';
 import { exitStatusOf, type Review } from '../plan/review.js';
@@ -27,10 +28,13 @@ interface Options {
   readonly stateOnly?: boolean;
 }
 
+/** Characters of one stack's error in a comment, which must leave room for the reviews of the others. */
+const longestError = 2_000;
+
 export const command = openCommand('plan')
   .description('Show what a deploy would do to the cluster, and change nothing.')
   .option('--json', 'print one JSON value')
-  .option('--stack <name>', 'the stack of your own app, if several have a cluster')
+  .option('--stack <name>', 'only this stack of your own app, in place of all that have a cluster')
   .option('--state-only', 'in your own app: ask no machine, as in a pull request; the verdict is never Safe')
   .option('--from <file>', 'review the plan of a stack of your own: what terraform show -json has printed of it')
   .option('--markdown <file>', 'write a comment for a pull request to this file')
@@ -70,13 +74,20 @@ async function reviewStandalone(): Promise<number> {
 
 async function reviewApp(): Promise<number> {
   const { stack, stateOnly = false } = command.opts<Options>();
-  return withAppPlan({ stack, purpose: stateOnly ? 'state-only' : 'review' }, ({ reviews, secrets, others }) => {
-    const status = printReviews(
-      reviews.map((review) => besideOthers(review, others)),
-      secrets,
-    );
-    return others.length === 0 ? status : Math.max(status, exitStatusOf('careful'));
-  });
+  const { reviewed, failed } = await reviewStacks({ stack, purpose: stateOnly ? 'state-only' : 'review' });
+  const isOnly = reviewed.length + failed.length === 1;
+  const reviews = reviewed.flatMap((one) =>
+    one.reviews.map((review) => (isOnly ? review : { stack: one.stack.name, ...review })),
+  );
+  const status = printReviews(
+    reviews,
+    reviewed.flatMap(({ secrets }) => secrets),
+    failed,
+  );
+  for (const { error } of failed) explain(error);
+  // worse than Dangerous, which a pipeline may allow: nothing is known of that stack
+  if (failed.length > 0) return 1;
+  return reviewed.some(({ changesOthers }) => changesOthers) ? Math.max(status, exitStatusOf('careful')) : status;
 }
 
 /** `start` makes a standalone cluster of a name that the app does not have. */
@@ -98,12 +109,27 @@ async function reviewFile(path: string): Promise<number> {
 }
 
 /** The worst verdict decides the exit status. */
-function printReviews(reviews: readonly Review[], secrets: readonly string[]): number {
+function printReviews(
+  reviews: readonly Review[],
+  secrets: readonly string[],
+  failed: readonly StackFailure[] = [],
+): number {
   const { json = false, markdown } = command.opts<Options>();
-  if (markdown !== undefined) writeComment(withoutSecrets(reviewsMarkdown(reviews), secrets));
-  const output = json ? JSON.stringify(reviews, undefined, 2) : reviews.map(reviewText).join('\n\n');
+  const errors = failed.flatMap((failure) => errorEntries(failure, secrets));
+  const comments = errors.map(({ cluster, verdict }) =>
+    errorMarkdown(cluster, verdict.slice(0, longestError)).trimEnd(),
+  );
+  if (markdown !== undefined) writeComment(withoutSecrets(reviewsMarkdown(reviews, comments), secrets));
+  const output = json ? JSON.stringify([...reviews, ...errors], undefined, 2) : reviews.map(reviewText).join('\n\n');
   console.log(withoutSecrets(output, secrets));
   return Math.max(...reviews.map(({ level }) => exitStatusOf(level)));
+}
+
+/** One in place of each review that the stack would have had. */
+function errorEntries({ stack, error }: StackFailure, secrets: readonly string[]) {
+  const verdict = withoutCredentials(withoutSecrets(messageOf(error), secrets));
+  const prefixes = stack.clusters.length === 0 ? [undefined] : stack.clusters.map(({ prefix }) => prefix);
+  return prefixes.map((cluster) => ({ stack: stack.name, cluster, level: 'error', verdict }));
 }
 
 /** Writes the error to the outputs too, so that the comment of an earlier plan does not stay. */

@@ -22,7 +22,7 @@ export async function main(work: () => Promise<number | undefined> | number | un
 }
 
 /** Prints a message for an error that the user can fix, or a stack trace for a bug. */
-function explain(error: unknown): void {
+export function explain(error: unknown): void {
   if (error instanceof SettingsError) {
     for (const mistake of error.mistakes) printError(mistake);
   } else if (error instanceof UserError) {

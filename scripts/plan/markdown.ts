@@ -20,11 +20,11 @@ export function reviewMarkdown(review: Review, raw: string): string {
   return `${folded(truncate(head, maximumBytes / 2), raw)}\n`;
 }
 
-/** One comment for all the clusters of a stack. The worst come first, so that the size limit cuts off the harmless. */
-export function reviewsMarkdown(reviews: readonly Review[]): string {
+/** One comment for all clusters. The `errors` and the worst come first, so that the size limit cuts off the harmless. */
+export function reviewsMarkdown(reviews: readonly Review[], errors: readonly string[] = []): string {
   const order = Object.keys(titles);
   const sorted = reviews.toSorted((one, other) => order.indexOf(other.level) - order.indexOf(one.level));
-  return `${truncate(blocks(sorted.map((review) => reviewMarkdown(review, '').trimEnd())), maximumBytes - 500)}\n`;
+  return `${truncate(blocks([...errors, ...sorted.map((review) => reviewMarkdown(review, '').trimEnd())]), maximumBytes - 500)}\n`;
 }
 
 /** The review alone, without the comment marker and the raw plan. That from the state is for a pull request, so it folds. */

@@ -1,0 +1,55 @@
+/** Runs Terraform in a stack of the user's own app, for its output. */
+import type { ChildProcess } from 'node:child_process';
+import { relative } from 'node:path';
+import { reportsLoss } from '../../cluster/marker.js';
+import { withCancellation } from '../lib/cancellation.js';
+import { UserError } from '../lib/errors.js';
+import { projectDirectory } from '../lib/paths.js';
+import { $, outcomeOf, type Ended } from '../lib/shell.js';
+import { terraformErrors } from '../lib/terraform-plan.js';
+import type { Stack } from './run-app.js';
+import { lockedState } from './state-lock.js';
+
+/** The user's other resources and providers may be slow. */
+const usualLimit = 1_800_000;
+
+export interface TerraformCall {
+  readonly terraform: string;
+  readonly stack: Stack;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** It locks the state. @default false */
+  readonly locks?: boolean;
+  /** Milliseconds. @default - half an hour */
+  readonly limit?: number;
+}
+
+/** @returns its standard output @throws UserError when it fails; InterruptedError */
+export async function runTerraform(args: readonly string[], call: TerraformCall): Promise<string> {
+  const { terraform, stack, env, locks = false, limit = usualLimit } = call;
+  const what = `${terraform} ${args[0] ?? ''}`;
+  const start = () =>
+    $({ cwd: stack.directory, env, timeout: limit, input: '', detached: locks })`exec ${terraform} ${args}`;
+  const output = await (locks ? stoppingGracefully(start) : start());
+  const { ok, stdout, problem } = outcomeOf(output, what, limit);
+  const errors = terraformErrors(output.stderr);
+  // Terraform saves a plan that the marker refuses, and the review explains it
+  if (ok || reportsLoss(errors)) return stdout;
+  const directory = relative(projectDirectory, stack.directory);
+  throw new UserError(
+    lockedState(output.stderr, { name: stack.name, directory, terraform }) ??
+      `${what} of stack ${stack.name} failed: ${errors || problem}`,
+  );
+}
+
+/** If this process ended at a signal, Terraform would die of its broken pipe, and leave the state locked. */
+async function stoppingGracefully(
+  start: () => Promise<Ended> & { readonly child: ChildProcess | undefined },
+): Promise<Ended> {
+  return withCancellation(async ({ end, insist }) => {
+    const running = start();
+    for (const request of [end, insist]) request.addEventListener('abort', () => running.child?.kill('SIGINT'));
+    const output = await running;
+    end.throwIfAborted();
+    return output;
+  });
+}
