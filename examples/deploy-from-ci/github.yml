@@ -1,7 +1,8 @@
-# Reviews what a pull request would do to the database, and deploys what is merged. Copy this to .github/workflows/database.yml.
+# Reviews what a pull request would do to the databases, and deploys what is merged: staging, then production.
+# Copy this to .github/workflows/database.yml.
 #
 # A pull request runs its own version of this file. So only STATE_READ_PASSWORD is a secret of the repository; all others
-# belong to the environment "production", which admits only the branch main. See docs/guide/team.md.
+# belong to the environments "staging" and "production", which admit only the branch main. See docs/guide/team.md.
 name: Database
 
 on:
@@ -10,10 +11,17 @@ on:
     branches: [main]
   workflow_dispatch:
     inputs:
+      stack:
+        description: The only stack of this run
+        type: choice
+        options: [staging, production]
       allow-dangerous:
         description: Deploy although the review says Dangerous
         type: boolean
         default: false
+      unlock:
+        description: In place of a deploy, remove the state's lock that has this id
+        type: string
 
 # each job says what it needs
 permissions: {}
@@ -85,17 +93,19 @@ jobs:
             else await github.rest.issues.createComment({ owner, repo, issue_number, body });
 
   # It restores no cache and downloads no artifact, because a pull request may have written those.
-  deploy:
-    if: github.event_name != 'pull_request' && github.ref == 'refs/heads/main'
+  staging:
+    if: github.ref == 'refs/heads/main' && (github.event_name == 'push' || inputs.stack == 'staging' && !inputs.unlock)
     runs-on: ubuntu-latest
-    environment: production
+    environment: staging
+    env:
+      STACK: staging
     # one after the other, and none is broken off by a newer one
     concurrency:
-      group: database-deploy
+      group: database-staging
     timeout-minutes: 120
     permissions:
       contents: read
-    steps:
+    steps: &deploy
       - uses: actions/checkout@v4
         with:
           # the head as it is now, also in a re-run
@@ -131,13 +141,65 @@ jobs:
           # exists only for the deploy that brings a lost cluster back
           PGRAFT_AGE_KEY: ${{ secrets.PGRAFT_AGE_KEY }}
           ALLOW_DANGEROUS: ${{ inputs.allow-dangerous }}
+        # With exec, and without npx, the signal of a cancelled job reaches the command.
         run: |
           # a run is approved, and allowed to be dangerous, for its own commit
           head="$(git rev-parse HEAD)"
           if [ "$head" != "$GITHUB_SHA" ]; then
             echo "::notice::not deployed: main has a newer commit, whose run deploys"
           elif [ "$ALLOW_DANGEROUS" = true ]; then
-            npx pgraft-cluster deploy --allow-dangerous
+            exec node_modules/.bin/pgraft-cluster deploy --stack "$STACK" --allow-dangerous
           else
-            npx pgraft-cluster deploy
+            exec node_modules/.bin/pgraft-cluster deploy --stack "$STACK"
           fi
+
+  production:
+    needs: staging
+    # after staging, or alone in a run by hand
+    if: >-
+      !cancelled() && github.ref == 'refs/heads/main' &&
+      (github.event_name == 'push' && needs.staging.result == 'success' || inputs.stack == 'production' && !inputs.unlock)
+    runs-on: ubuntu-latest
+    environment: production
+    env:
+      STACK: production
+    concurrency:
+      group: database-production
+    timeout-minutes: 120
+    permissions:
+      contents: read
+    steps: *deploy
+
+  # Removes the lock that a killed deploy has left on the state. It waits for this workflow's deploys, but not for a colleague's.
+  unlock:
+    if: github.ref == 'refs/heads/main' && inputs.unlock
+    runs-on: ubuntu-latest
+    environment: ${{ inputs.stack }}
+    env:
+      STACK: ${{ inputs.stack }}
+    concurrency:
+      group: database-${{ inputs.stack }}
+    timeout-minutes: 10
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - uses: hashicorp/setup-terraform@v3
+        with:
+          terraform_version: 1.11.4
+          terraform_wrapper: false
+      - run: npm ci
+      - name: Unlock
+        env:
+          TF_HTTP_USERNAME: deploy
+          TF_HTTP_PASSWORD: ${{ secrets.STATE_WRITE_PASSWORD }}
+          LOCK_ID: ${{ inputs.unlock }}
+        run: |
+          # only to prepare the stack's directory, whatever the verdict
+          npx pgraft-cluster plan --state-only --stack "$STACK" || true
+          terraform -chdir="cdktf.out/stacks/$STACK" force-unlock -force "$LOCK_ID"

@@ -1,7 +1,10 @@
-# Reviews what a merge request would do to the database, and deploys what is merged. Copy this to .gitlab-ci.yml.
+# Reviews what a merge request would do to the databases, and deploys what is merged: staging, then production.
+# Copy this to .gitlab-ci.yml.
 #
 # A merge request runs its own version of this file. So only STATE_READ_PASSWORD is an unprotected variable; all others
-# are protected, and have the scope "production". Protect only the default branch. See docs/guide/team.md.
+# are protected, and have the scope "staging" or "production". Protect only the default branch. See docs/guide/team.md.
+
+stages: [plan, by-hand, staging, production]
 
 default:
   image: node:22-trixie
@@ -13,6 +16,7 @@ default:
     - npm ci
 
 plan:
+  stage: plan
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
   timeout: 10 minutes
@@ -25,19 +29,20 @@ plan:
   artifacts:
     when: always
     # a link in the merge request
-    expose_as: Plan of the database
+    expose_as: Plan of the databases
     paths: [plan.md]
     expire_in: 1 week
 
-deploy:
+# A job that extends this sets STACK.
+.deploy:
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
-  environment: production
+  environment: $STACK
   # a merge request may have written a cache or an artifact
   cache: []
   dependencies: []
   # one after the other, and none is broken off by a newer one
-  resource_group: database
+  resource_group: database-$STACK
   interruptible: false
   timeout: 2 hours
   variables:
@@ -55,12 +60,61 @@ deploy:
       END
     # waiting jobs start in any order, and an older commit would undo a newer one
     - head="$(git ls-remote --exit-code "$CI_REPOSITORY_URL" "refs/heads/$CI_COMMIT_BRANCH")"
-    # for a Dangerous change, run a pipeline by hand with ALLOW_DANGEROUS=true
+    # With exec, and without npx, the signal of a cancelled job reaches the command.
     - |
       if [ "${head%%[[:space:]]*}" != "$CI_COMMIT_SHA" ]; then
         echo "not deployed: $CI_COMMIT_BRANCH has a newer commit, whose pipeline deploys"
-      elif [ "$ALLOW_DANGEROUS" = true ]; then
-        npx pgraft-cluster deploy --allow-dangerous
+      elif [ "${CI_JOB_NAME%%:*}" = allow-dangerous ]; then
+        exec node_modules/.bin/pgraft-cluster deploy --stack "$STACK" --allow-dangerous
       else
-        npx pgraft-cluster deploy
+        exec node_modules/.bin/pgraft-cluster deploy --stack "$STACK"
       fi
+
+.manual:
+  extends: .deploy
+  stage: by-hand
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+      when: manual
+      # the pipeline does not wait for it
+      allow_failure: true
+
+staging:
+  extends: .deploy
+  stage: staging
+  variables:
+    STACK: staging
+
+production:
+  extends: .deploy
+  stage: production
+  variables:
+    STACK: production
+
+# for when staging cannot be deployed
+production-alone:
+  extends: .manual
+  variables:
+    STACK: production
+
+# Read the review in the log of the deploy that has stopped.
+allow-dangerous:
+  extends: .manual
+  parallel:
+    matrix:
+      - STACK: [staging, production]
+
+# Removes the lock that a killed deploy has left on the state. It waits for this project's deploys, but not for a colleague's.
+unlock:
+  extends: .manual
+  parallel:
+    matrix:
+      - STACK: [staging, production]
+  environment:
+    name: $STACK
+    action: access
+  script:
+    - ': "${LOCK_ID:?set this CI/CD variable of the project to the id in the error of the deploy}"'
+    # only to prepare the stack's directory, whatever the verdict
+    - npx pgraft-cluster plan --state-only --stack "$STACK" || true
+    - terraform -chdir="cdktf.out/stacks/$STACK" force-unlock -force "$LOCK_ID"

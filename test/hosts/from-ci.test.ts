@@ -1,14 +1,15 @@
 /** examples/deploy-from-ci by its own steps, each in a new folder, over an HTTP backend. The tests follow each other. */
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { stepsOf } from '../support/ci-jobs.js';
+import { copyExample, stepsOf, type JobName } from '../support/ci-jobs.js';
 import { byDepth } from '../support/depth.js';
 import { eventually } from '../support/eventually.js';
 import { branchAtHead } from '../support/gitlab-branch.js';
 import { ensureImage } from '../support/image.js';
 import { anotherCheckout, unpackedProject, userEnvironment } from '../support/packed-project.js';
+import { blockIn } from '../support/page-blocks.js';
 import { storeKeys } from '../support/s3-store.js';
 import { mustRun, run, type Ended } from '../support/shell.js';
 import { psql } from './application.js';
@@ -28,6 +29,8 @@ let project: string;
 let ssh: string;
 /** The constants of main.ts. */
 let constants: Record<string, unknown>;
+/** Of production. */
+let hosts: Record<number, unknown>;
 let folders = 0;
 const ageKey = await generateIdentity();
 
@@ -38,9 +41,10 @@ beforeAll(async () => {
   ssh = (await mustRun('sh', ['-c', 'command -v ssh'])).stdout.trim();
   const { s3 } = await openStore(rig);
   await startBackend();
+  hosts = hostsSetting(rig.hosts);
   constants = {
-    state: `http://${operatorAddress}:${statePort}/shop`,
-    hosts: hostsSetting(rig.hosts),
+    backend: `http://${operatorAddress}:${statePort}`,
+    staging: { hosts: { 1: rig.host(1).ssh }, postgresPort: 5442, raftPort: 7011, healthPort: 8018 },
     s3,
     recipients: [await identityToRecipient(ageKey)],
   };
@@ -61,18 +65,13 @@ async function startBackend(): Promise<void> {
   await eventually('the backend to listen', said, (text) => text.includes('listening'), 60_000);
 }
 
-/** A runner that has nothing but a checkout of the example, with these further props. */
+/** A runner that has nothing but a checkout of the example, with these further props of production. */
 function newRunner(props = '') {
   const folder = anotherCheckout(project, `runner-${++folders}`);
-  cpSync(join(repository, 'examples', 'deploy-from-ci'), folder, { recursive: true });
-  const main = Object.entries(constants).reduce(
-    (text, [name, value]) =>
-      text.replace(new RegExp(`^const ${name} = .*`, 'm'), `const ${name} = ${JSON.stringify(value)};`),
-    readFileSync(join(folder, 'main.ts'), 'utf8'),
-  );
-  writeFileSync(
-    join(folder, 'main.ts'),
-    main.replace('protectData: true,', `protectData: true, databases: { shop: { owner: 'app' } }, ...{ ${props} },`),
+  copyExample(folder, { ...constants, production: { hosts } }, (main) =>
+    main
+      .replace('protectData: true,', "protectData: true, databases: { shop: { owner: 'app' } },")
+      .replace("'production', production)", `'production', { ...production, ${props} })`),
   );
   const [home, programs, calls] = ['home', 'bin', 'calls'].map((name) => join(folder, name)) as [
     string,
@@ -103,7 +102,7 @@ function newRunner(props = '') {
   return {
     type,
     /** @returns its last step, or the one that has failed */
-    async job(service: 'github' | 'gitlab', name: 'plan' | 'deploy', more = {}) {
+    async job(service: 'github' | 'gitlab', name: JobName, more = {}) {
       if (name === 'plan') program('docker', 'exit 1');
       const open = { STATE_READ_PASSWORD: passwords.STATE_READ_PASSWORD };
       const production = {
@@ -114,7 +113,7 @@ function newRunner(props = '') {
         ...more,
       };
       let ended: Ended | undefined;
-      for (const { script, env } of stepsOf(service, name, { open, production }))
+      for (const { script, env } of stepsOf(service, name, { open, staging: production, production }))
         if ((ended?.status ?? 0) === 0) ended = await type(script, env);
       if (ended === undefined) throw new Error(`the job ${name} has no step`);
       return ended;
@@ -125,9 +124,11 @@ function newRunner(props = '') {
   };
 }
 
+const asColleague = () => ({ PATH: rig.path, PGRAFT_PREFIX: 'shop-production' });
+
 /** A command of somebody who has the SSH key, and a new checkout. */
 async function colleague(command: string): Promise<string> {
-  const { status, stdout, output } = await newRunner().type(`npx pgraft-cluster ${command}`, { PATH: rig.path });
+  const { status, stdout, output } = await newRunner().type(`npx pgraft-cluster ${command}`, asColleague());
   expect(status, output).toBe(0);
   return stdout.trim();
 }
@@ -138,23 +139,40 @@ const drop = "databases: {}, dropDatabases: ['shop'], protectData: false,";
 
 it('refuses a machine whose host key is not the pinned one', async () => {
   const other = `${rig.host(1).address} ${readFileSync(join(rig.directory, 'key.pub'), 'utf8')}`;
-  const { status, output } = await newRunner().job('github', 'deploy', { SSH_KNOWN_HOSTS: other });
+  const { status, output } = await newRunner().job('github', 'production', { SSH_KNOWN_HOSTS: other });
   expect(status, output).toBe(1);
   expect(output).toContain('has another host key');
 });
 
 it('start creates no standalone cluster under its name, although variables name its machines', async () => {
-  const env = { PATH: rig.path, PGRAFT_PREFIX: 'shop-db', PGRAFT_HOSTS: JSON.stringify(constants['hosts']) };
+  const env = { ...asColleague(), PGRAFT_HOSTS: JSON.stringify(hosts) };
   const { status, output } = await newRunner().type('npx pgraft-cluster start', env);
-  expect(output).toContain("cluster shop-db has no server; in the cluster's app, run npx pgraft-cluster deploy");
+  expect(output).toContain(
+    "cluster shop-production has no server; in the cluster's app, run npx pgraft-cluster deploy",
+  );
   expect(status).toBe(1);
 });
 
 it('creates the cluster, which a colleague finds from the code alone', async () => {
-  const { status, output } = await newRunner().job('github', 'deploy');
+  const { status, output } = await newRunner().job('github', 'production');
   expect(status, output).toBe(0);
-  expect(output).toContain('creates cluster shop-db');
+  expect(output).toContain('creates cluster shop-production');
   await sql('create table orders as select 42 as id; grant select on orders to app');
+});
+
+it("deploys staging from the same class, and gives an application production's URL and CA as the guide says", async () => {
+  const staged = await newRunner().job('gitlab', 'staging');
+  expect(staged.status, staged.output).toBe(0);
+  expect(staged.output).toContain('creates cluster shop-staging');
+
+  const ca = join(rig.directory, 'ca-of-application.crt');
+  const typed = blockIn('guide/team.md', 'Connect an application').replace('/etc/shop/ca.crt', ca);
+  const { status, stdout, output } = await newRunner().type(typed, { PATH: rig.path });
+  expect(status, output).toBe(0);
+  const [url = '', ...certificate] = stdout.split('\n');
+  writeFileSync(ca, certificate.join('\n'));
+  const answer = await psql((command) => rig.asOperator(command), url, 'select id from orders');
+  expect(answer).toMatchObject({ status: 0, output: '42\n' });
 });
 
 it('reviews a pull request without ssh and docker, and never calls it Safe', async () => {
@@ -171,13 +189,13 @@ it('fails a Dangerous pull request, and stops its deploy', async () => {
   expect(runner.comment()).toContain('**Dangerous**: drops database shop');
   expect(runner.called()).toBe('');
 
-  const { status, output } = await newRunner(drop).job('gitlab', 'deploy');
+  const { status, output } = await newRunner(drop).job('gitlab', 'production');
   expect(status, output).toBe(3);
   expect(await sql('select count(*) from pg_database where datname = $$shop$$')).toBe('1');
 });
 
 it('deploys what is merged', async () => {
-  const { status, output } = await newRunner(setting).job('gitlab', 'deploy');
+  const { status, output } = await newRunner(setting).job('gitlab', 'production');
   expect(status, output).toBe(0);
   expect(await sql('show work_mem')).toBe('8MB');
 });
@@ -186,22 +204,21 @@ it('brings the cluster back after the loss of all machines, with only the age ke
   const url = await colleague('url');
   await colleague('backup');
   const lost = rig.hosts;
-  const hosts: Record<number, unknown> = {};
+  hosts = {};
   for (const host of lost) {
     await host.powerOff();
     const added = await rig.addHost();
     Object.assign(hosts, { [host.id]: { ssh: host.ssh, state: 'lost' }, [added.id]: added.ssh });
   }
   await rig.host(lost.length + 1).load(ensureImage());
-  constants = { ...constants, hosts };
 
   const restoring = `${setting} restoreFrom: { to: 'latest' },`;
   const reviewer = newRunner(restoring);
   const review = await reviewer.job('github', 'plan');
   expect(review.status, review.output).toBe(0);
-  expect(reviewer.comment()).toContain('**Careful**: restores cluster shop-db');
+  expect(reviewer.comment()).toContain('**Careful**: restores cluster shop-production');
 
-  const { status, output } = await newRunner(restoring).job('github', 'deploy', { PGRAFT_AGE_KEY: ageKey });
+  const { status, output } = await newRunner(restoring).job('github', 'production', { PGRAFT_AGE_KEY: ageKey });
   expect(status, output).toBe(0);
   // the old password, and the old checkout's copy of the CA
   const moved = lost.reduce((text, { id, address }) => text.replace(address, rig.host(id + lost.length).address), url);
@@ -210,15 +227,14 @@ it('brings the cluster back after the loss of all machines, with only the age ke
 });
 
 it('goes on after two of three machines have died, by the advice of the status', async () => {
-  const former = constants['hosts'] as Record<number, unknown>;
-  const running = rig.hosts.filter(({ id }) => typeof former[id] === 'string');
+  const running = rig.hosts.filter(({ id }) => typeof hosts[id] === 'string');
   while (running.length < 3) running.push(await rig.addHost());
-  constants = { ...constants, hosts: Object.fromEntries(running.map(({ id, ssh: target }) => [id, target])) };
-  const grown = await newRunner(setting).job('github', 'deploy');
+  hosts = Object.fromEntries(running.map(({ id, ssh: target }) => [id, target]));
+  const grown = await newRunner(setting).job('github', 'production');
   expect(grown.status, grown.output).toBe(0);
 
   await Promise.all(running.slice(1).map(async (host) => host.powerOff()));
-  const type = async (command: string) => newRunner(setting).type(command, { PATH: rig.path });
+  const type = async (command: string) => newRunner(setting).type(command, asColleague());
   const { output } = await type('npx pgraft-cluster status');
   const [command = '', marked = ''] = /PGRAFT_HOSTS='(.*)' npx pgraft-cluster recover$/m.exec(output) ?? [];
   expect(command, output).not.toBe('');
@@ -228,8 +244,8 @@ it('goes on after two of three machines have died, by the advice of the status',
   const recovered = await type(`${command} ${server ?? ''}`);
   expect(recovered.status, recovered.output).toBe(0);
 
-  constants = { ...constants, hosts: JSON.parse(marked) };
-  const deployed = await newRunner(setting).job('github', 'deploy');
+  hosts = JSON.parse(marked) as typeof hosts;
+  const deployed = await newRunner(setting).job('github', 'production');
   expect(deployed.status, deployed.output).toBe(0);
   expect(await colleague('status')).toContain('Cluster is healthy');
   expect(await sql('select id from orders')).toBe('42');

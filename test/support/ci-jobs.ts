@@ -1,9 +1,15 @@
-/** The shell steps of the jobs in examples/deploy-from-ci, each with the variables that its service would give it. */
-import { readFileSync } from 'node:fs';
+/** examples/deploy-from-ci: its app, and the shell steps of its jobs, each with the variables that its service would give it. */
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 
+const example = join(import.meta.dirname, '..', '..', 'examples', 'deploy-from-ci');
+
 type Variables = Readonly<Record<string, string>>;
+
+export type StackName = 'staging' | 'production';
+/** A job that is named after a stack deploys it. */
+export type JobName = 'plan' | 'unlock' | StackName;
 
 export interface Step {
   readonly script: string;
@@ -13,54 +19,94 @@ export interface Step {
 export interface Given {
   /** The secrets of every job. */
   readonly open: Variables;
+  /** Those of jobs in the environment `staging`. @default - none */
+  readonly staging?: Variables;
   /** Those of jobs in the environment `production`. */
   readonly production: Variables;
-  /** The run was started by hand, with that choice. @default false */
+  /** The deploy was started by hand, with that choice. @default false */
   readonly allowDangerous?: boolean;
+  /** What the user has chosen for the job `unlock`. */
+  readonly lock?: { readonly stack: StackName; readonly id: string };
 }
 
 interface GithubJob {
   readonly environment?: string;
+  readonly env?: Variables;
   readonly steps: readonly { readonly run?: string; readonly env?: Variables }[];
 }
 
 interface GitlabJob {
-  readonly environment?: string;
-  readonly variables: Variables;
-  readonly script: readonly string[];
+  readonly extends?: string;
+  readonly environment?: string | { readonly name: string };
+  readonly variables?: Variables;
+  readonly parallel?: { readonly matrix: readonly [{ readonly STACK: readonly string[] }] };
+  readonly script?: readonly string[];
 }
 
-type JobName = 'plan' | 'deploy';
+/** Copies the example, with other values for these constants of its main.ts. */
+export function copyExample(
+  folder: string,
+  constants: Readonly<Record<string, unknown>>,
+  edit = (main: string) => main,
+): void {
+  cpSync(example, folder, { recursive: true });
+  const main = Object.entries(constants).reduce(
+    (text, [name, value]) => {
+      const line = new RegExp(`^const ${name} = .*`, 'm');
+      if (!line.test(text)) throw new Error(`the example has no constant ${name}`);
+      return text.replace(line, `const ${name} = ${JSON.stringify(value)};`);
+    },
+    readFileSync(join(example, 'main.ts'), 'utf8'),
+  );
+  writeFileSync(join(folder, 'main.ts'), edit(main));
+}
 
 /** Without the steps that install programs. */
 export function stepsOf(service: 'github' | 'gitlab', name: JobName, given: Given): Step[] {
-  const path = join(import.meta.dirname, '..', '..', 'examples', 'deploy-from-ci', `${service}.yml`);
-  const file: unknown = parse(readFileSync(path, 'utf8'));
+  const file: unknown = parse(readFileSync(join(example, `${service}.yml`), 'utf8'));
   return service === 'github'
     ? githubSteps((file as { jobs: Record<JobName, GithubJob> }).jobs[name], given)
-    : gitlabSteps((file as Record<JobName, GitlabJob>)[name], given);
+    : gitlabSteps(file as Record<string, GitlabJob>, name, given);
 }
 
-function githubSteps({ environment, steps }: GithubJob, given: Given): Step[] {
-  const secrets = secretsOf(environment, given);
+function githubSteps({ environment = '', env: ofJob, steps }: GithubJob, given: Given): Step[] {
+  const inputs: Variables = {
+    'allow-dangerous': given.allowDangerous === true ? 'true' : '',
+    ...(given.lock && { stack: given.lock.stack, unlock: given.lock.id }),
+  };
+  const withInputs = (value: string) =>
+    value.replace(/^\$\{\{ inputs\.(\S+) \}\}$/, (_, key: string) => inputs[key] ?? '');
+  const secrets = secretsOf(withInputs(environment), given);
   const evaluate = (value: string) =>
-    value
-      .replace('${{ inputs.allow-dangerous }}', given.allowDangerous === true ? 'true' : '')
-      .replace(/^\$\{\{ secrets\.(\w+) \}\}$/, (_, secret: string) => secrets[secret] ?? '');
-  return steps.flatMap(({ run, env = {} }) =>
-    run === undefined || run === 'npm ci' ? [] : { script: run, env: mapped(env, evaluate) },
+    withInputs(value).replace(/^\$\{\{ secrets\.(\w+) \}\}$/, (_, secret: string) => secrets[secret] ?? '');
+  return steps.flatMap(({ run, env }) =>
+    run === undefined || run === 'npm ci' ? [] : { script: run, env: mapped({ ...ofJob, ...env }, evaluate) },
   );
 }
 
-function gitlabSteps({ environment, variables, script }: GitlabJob, given: Given): Step[] {
-  const secrets = secretsOf(environment, given);
-  const own = mapped(variables, (value) => value.replace(/^\$(\w+)$/, (_, secret: string) => secrets[secret] ?? ''));
-  const chosen = given.allowDangerous === true && { ALLOW_DANGEROUS: 'true' };
-  return [{ script: script.join('\n'), env: { ...secrets, ...own, ...chosen } }];
+function gitlabSteps(file: Readonly<Record<string, GitlabJob>>, wanted: JobName, given: Given): Step[] {
+  const name = given.allowDangerous === true ? 'allow-dangerous' : wanted;
+  const { environment = '', variables, parallel, script = [] } = extended(file, name);
+  const stack = parallel?.matrix[0].STACK.find((one) => one === (given.lock?.stack ?? wanted));
+  const own: Variables = {
+    ...variables,
+    ...(stack !== undefined && { CI_JOB_NAME: `${name}: [${stack}]`, STACK: stack }),
+    ...(given.lock && { LOCK_ID: given.lock.id }),
+  };
+  const expand = (value: string, known: Variables) => value.replace(/^\$(\w+)$/, (_, key: string) => known[key] ?? '');
+  const secrets = secretsOf(expand(typeof environment === 'string' ? environment : environment.name, own), given);
+  return [{ script: script.join('\n'), env: { ...secrets, ...mapped(own, (value) => expand(value, secrets)) } }];
 }
 
-function secretsOf(environment: string | undefined, { open, production }: Given): Variables {
-  return environment === 'production' ? { ...open, ...production } : open;
+function extended(file: Readonly<Record<string, GitlabJob>>, name: string): GitlabJob {
+  const job = file[name];
+  if (job === undefined) throw new Error(`gitlab.yml has no job ${name}`);
+  const base = job.extends === undefined ? {} : extended(file, job.extends);
+  return { ...base, ...job, variables: { ...base.variables, ...job.variables } };
+}
+
+function secretsOf(environment: string, given: Given): Variables {
+  return { ...given.open, ...((environment === 'staging' || environment === 'production') && given[environment]) };
 }
 
 function mapped(variables: Variables, change: (value: string) => string): Variables {

@@ -1,11 +1,11 @@
 /** The scripts of the workflows: one comment per pull request whatever became of the plan, and no deploy of an old commit. */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compileFunction } from 'node:vm';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { stepsOf } from '../../../support/ci-jobs.js';
+import { stepsOf, type StackName } from '../../../support/ci-jobs.js';
 import { branchAtHead } from '../../../support/gitlab-branch.js';
 
 interface Comment {
@@ -88,32 +88,51 @@ describe.each(['github', 'gitlab'] as const)('the example for %s', (service) => 
   afterAll(() => {
     rmSync(directory, { recursive: true });
   });
-  const secrets = { open: { STATE_READ_PASSWORD: 'read' }, production: { SSH_KEY: 'key', SSH_KNOWN_HOSTS: 'hosts' } };
+  const secrets = {
+    open: { STATE_READ_PASSWORD: 'read' },
+    staging: { SSH_KEY: 'key of staging', SSH_KNOWN_HOSTS: 'hosts' },
+    production: { SSH_KEY: 'key of production', SSH_KNOWN_HOSTS: 'hosts' },
+  };
+  const programs = join(directory, 'origin', 'node_modules', '.bin');
+  mkdirSync(programs, { recursive: true });
+  writeFileSync(join(programs, 'pgraft-cluster'), '#!/bin/sh\necho "process $$: $*"\n', { mode: 0o755 });
 
-  /** @returns the arguments of the deploy, if there is one */
-  function deploy(variables: Readonly<Record<string, string>>, allowDangerous = false) {
-    const steps = stepsOf(service, 'deploy', { ...secrets, allowDangerous });
+  /** @returns the arguments of the deploy, if there is one in the step's own process, which gets the signals */
+  function deploy(
+    variables: Readonly<Record<string, string>>,
+    allowDangerous = false,
+    stack: StackName = 'production',
+  ) {
+    const steps = stepsOf(service, stack, { ...secrets, allowDangerous });
     const usual = { PATH: process.env['PATH'], HOME: directory, ...branchAtHead(directory), ...variables };
     const ended = steps.map(({ script, env }) =>
-      spawnSync('bash', ['-ec', `npx() { echo "npx $*"; }\n${script}`], {
+      // with a trap, bash does not replace itself by its last command unasked
+      spawnSync('bash', ['-ec', `trap : EXIT\n${script}`], {
         cwd: join(directory, 'origin'),
         env: { ...usual, ...env },
         encoding: 'utf8',
       }),
     );
-    const deploys = /^npx pgraft-cluster (.*)/m.exec(ended.map(({ stdout }) => stdout).join(''))?.[1];
+    const deploys = ended
+      .map(({ pid, stdout }) => new RegExp(`^process ${pid}: (.*)`, 'm').exec(stdout)?.[1])
+      .find(Boolean);
     return { succeeds: ended.every(({ status }) => status === 0), deploys };
   }
 
   it('deploys the head of the branch, and skips an older commit', () => {
-    expect(deploy({})).toEqual({ succeeds: true, deploys: 'deploy' });
+    expect(deploy({})).toEqual({ succeeds: true, deploys: 'deploy --stack production' });
     const old = '0'.repeat(40);
     expect(deploy({ CI_COMMIT_SHA: old, GITHUB_SHA: old }, true)).toEqual({ succeeds: true, deploys: undefined });
   });
 
-  it('allows a Dangerous deploy when asked', () => {
-    expect(deploy({}, true)).toEqual({ succeeds: true, deploys: 'deploy --allow-dangerous' });
-  });
+  it.each(['staging', 'production'] as const)(
+    'deploys %s with its own key, and a Dangerous plan when asked',
+    (stack) => {
+      expect(deploy({}, false, stack)).toEqual({ succeeds: true, deploys: `deploy --stack ${stack}` });
+      expect(readFileSync(join(directory, '.ssh', 'deploy_key'), 'utf8')).toBe(`key of ${stack}\n`);
+      expect(deploy({}, true, stack)).toEqual({ succeeds: true, deploys: `deploy --stack ${stack} --allow-dangerous` });
+    },
+  );
 
   it('fails when it cannot tell the head', () => {
     const nowhere = join(directory, 'nowhere');
