@@ -15,7 +15,7 @@ const slow = [
   ...inside('unit/node', 'checksums clone data-directory last-resort reinit rejoin tls'),
   ...inside('unit/scripts/operations', 'cutover upgrade/upgrade'),
   ...inside('extension/core', 'codec policy_links snapshot'),
-  ...inside('stack', 'hosts-review plan released-wordings surface'),
+  ...inside('stack', 'hosts-review installed-app plan released-wordings surface'),
 ];
 
 type Content =

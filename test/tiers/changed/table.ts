@@ -73,7 +73,7 @@ export const table: readonly Row[] = [
   {
     paths: ['examples/*'],
     checks: [...typescript, 'actionlint'],
-    tests: ['cluster/examples', 'hosts/from-ci', 'unit/scripts/plan/comment'],
+    tests: ['cluster/examples', 'hosts/from-ci', 'stack/installed-app', 'unit/scripts/plan/comment'],
   },
   { paths: ['monitoring/*'], checks: [], tests: ['support/monitoring-files'] },
   { paths: ['bench/*'], checks: [...typescript, 'shellcheck'] },
