@@ -85,6 +85,8 @@ export const refusals: Step = {
     await team.propose({ roles: { shop: {} }, databases: {}, dropDatabases: ['shop'] }, async () => {
       expect((await team.type(3, ['deploy'])).stdout).toContain('**Dangerous**');
     });
+    // the refused plain deploy has taken hooks out of the state, and a review from such a state is Careful
+    await team.must('deploy');
     expect(await team.starts()).toBe(starts);
   },
 };
