@@ -52,5 +52,5 @@ function forkWarning(prefix: string, stored: readonly LineArchive[], inUse: stri
     'After a loss, a restore to latest is refused until you give one of these as --from or restoreFrom.archive';
   if (inUse === undefined) return fork;
   const others = archivesBeside(archives, inUse).map((name) => `${name}*`);
-  return `${fork}. If the one in use has that data, and no cluster writes to another, move ${others.join(', ')} out of the backup store`;
+  return `${fork}. If the one in use has that data and a backup, and no cluster writes to another, move ${others.join(', ')} out of the backup store`;
 }

@@ -58,7 +58,7 @@ describe('a cluster that is created again beside its former archives', () => {
     const warnings = await deploy(world, site);
     expect(warnings).toEqual([
       `warning: ${fork}: ${older}, ${inUse()} (in use). After a loss, a restore to latest is refused until you give one of ` +
-        'these as --from or restoreFrom.archive. If the one in use has that data, and no cluster writes to another, ' +
+        'these as --from or restoreFrom.archive. If the one in use has that data and a backup, and no cluster writes to another, ' +
         `move ${oldest}*, ${older}* out of the backup store`,
     ]);
     expect(await backups(world, site)).toEqual(warnings);
