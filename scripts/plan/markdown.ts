@@ -220,8 +220,8 @@ function bytes(text: string): number {
 }
 
 /** A code fence longer than any run of backticks in `text`. */
-function fenceFor(text: string): string {
-  const longestRun = Math.max(2, ...[...text.matchAll(/`+/g)].map(([run]) => run.length));
+function fenceFor(text: string, shortest = 3): string {
+  const longestRun = Math.max(shortest - 1, ...[...text.matchAll(/`+/g)].map(([run]) => run.length));
   return '`'.repeat(longestRun + 1);
 }
 
@@ -229,7 +229,7 @@ function fenceFor(text: string): string {
 function code(text: string): string {
   const flat = text.replaceAll(/\s+/g, ' ').replaceAll('|', '\\|');
   const short = flat.length > 200 ? `${flat.slice(0, 200)}…` : flat;
-  const fence = short.includes('`') ? '``' : '`';
+  const fence = fenceFor(short, 1);
   const space = short.startsWith('`') || short.endsWith('`') ? ' ' : '';
   return short === '' ? '(empty)' : `${fence}${space}${short}${space}${fence}`;
 }

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { reviewsMarkdown, reviewText } from '../../../scripts/plan/markdown.js';
 import { exitStatusOf } from '../../../scripts/plan/review.js';
+import { example } from '../../support/declared-roles.js';
 import { planBetween } from '../plan-between.js';
 import { fromState, openProject } from './reviews.js';
 
@@ -42,6 +43,18 @@ describe('a harmless edit', () => {
     ]);
     expect(review).toMatchObject({ level: 'careful', outcome: 'unknown', cares: [] });
     expect(exitStatusOf(review.level)).toBe(2);
+  });
+
+  it('may add a role that reads, beside TLS, poolers, backups and logical replication', async () => {
+    const base = { tls: true, requireTls: true, logicalReplication: true, pooler: true, backup: true, ...example };
+    const roles = { ...example.roles, auditor: { readOnly: ['shop'] } };
+    const review = await fromState(planOf(base, { ...base, roles, ...workMem('9MB') }));
+    expect(reviewText(review)).toMatch(/\*\*Unchecked\*\*.*\n.*work_mem` `unset` → `9MB`.*`roles\.auditor`/);
+  });
+
+  it('keeps a value with backticks inside its code span', async () => {
+    const review = await fromState(planOf({}, { postgresSettings: { 'app.note': 'a `` <b> c' } }));
+    expect(reviewText(review)).toContain('`unset` → ```a `` <b> c```');
   });
 
   it('does not take a trigger that only the apply knows for a removed one', async () => {
