@@ -42,7 +42,7 @@ const ownRules = {
   ),
 };
 
-const ofImage = String.raw`/^pgraft-(node|pooler|exporter)( |$)|^pgraft-$|-v pgraft-node|\x2F(var\x2F(lib|run)|usr\x2F(lib|share))\x2F(postgresql|pgraft)|\x2Fdev\x2Fshm|\x2Fusr\x2Flocal\x2Fbin/`;
+const ofImage = String.raw`/^pgraft-(node|pooler|exporter)( |$)|-v pgraft-node|\x2F(var\x2F(lib|run)|usr\x2F(lib|share))\x2F(postgresql|pgraft)|\x2Fdev\x2Fshm|\x2Fusr\x2Flocal\x2Fbin/`;
 const imageRules = {
   client: forbid(
     // that of a regular expression takes one argument
@@ -50,7 +50,7 @@ const imageRules = {
     'Run it with runIn() of scripts/access/image/client.ts.',
   ),
   words: forbid(
-    `Literal[value=${ofImage}], TemplateElement[value.raw=${ofImage}]`,
+    `Literal[value=${ofImage}], TemplateElement[value.raw=${ofImage}], TemplateElement[value.raw='pgraft-']`,
     'Only scripts/access/ spells the commands and paths of an image: see client.ts, snippets.ts and paths.ts in image/.',
   ),
 };
