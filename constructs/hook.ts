@@ -103,7 +103,8 @@ function shellWord(path: string): string {
 function provisioner(scope: Construct, props: HookProps, when: Hook['when'], command: string): LocalExecProvisioner {
   const { context, input } = props;
   // Guard begins a first deploy, whose state has no marker
-  const readsMarker = input.hook === 'veto' || (hookTable[input.hook].rules !== undefined && input.hook !== 'guard');
+  const appliesRules = hookTable[input.hook].rules !== undefined && input.hook !== 'guard';
+  const readsState = appliesRules || input.hook === 'veto' || (input.hook === 'teardown' && context.cluster.ownStack);
   const produce = () => terraformLiteral(JSON.stringify(context.settled()));
   return {
     type: 'local-exec',
@@ -116,7 +117,7 @@ function provisioner(scope: Construct, props: HookProps, when: Hook['when'], com
       [hookClusterVariable]: coreOf(scope).Lazy.stringValue({ produce }),
       ...(context.home !== undefined && { PGRAFT_HOME: terraformLiteral(context.home) }),
       ...(context.engine !== undefined && { [hookEngineVariable]: context.engine }),
-      ...(readsMarker && { [hookDirectoryVariable]: terraformLiteral(relative(context.root, context.stack)) }),
+      ...(readsState && { [hookDirectoryVariable]: terraformLiteral(relative(context.root, context.stack)) }),
       ...props.environment,
     },
   };

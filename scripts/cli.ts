@@ -47,8 +47,8 @@ const subcommands: Readonly<Record<keyof typeof commands | 'stacks' | 'demote', 
 };
 
 /**
- * These are not pointed to a cluster of the user's app. `plan` and `deploy` are about a whole stack. The others are for
- * standalone clusters, and must never take the app's cluster for one unasked.
+ * These are not pointed to a cluster of the user's app. `plan`, `deploy` and `adopt` are about a whole stack. The others
+ * are for standalone clusters, and must never take the app's cluster for one unasked.
  */
 const findingNoCluster = ['plan', 'deploy', 'destroy', 'adopt', 'stacks'];
 

@@ -18,6 +18,7 @@ import { clustersIn, otherChangesIn } from '../plan/clusters.js';
 import type { Review } from '../plan/review.js';
 import { choose } from './choose.js';
 import { namedPrefix } from './find-cluster.js';
+import { resumeStack, type Resumption } from './resume-stack.js';
 import { synthesizeApp, type Stack } from './run-app.js';
 import { runTerraform } from './run-terraform.js';
 
@@ -29,8 +30,11 @@ export class NotInAppError extends UserError {}
 export interface AppPlanOptions {
   /** @default - each that has a cluster; a deploy asks which */
   readonly stack?: string | undefined;
-  /** `review` takes no lock on the state. `state-only` also asks no engine. */
-  readonly purpose: 'deploy' | 'review' | 'state-only';
+  /**
+   * `deploy` and `adopt` first take into the state what it lacks. `review` takes no lock on the state. `state-only` also
+   * asks no engine.
+   */
+  readonly purpose: 'deploy' | 'adopt' | 'review' | 'state-only';
 }
 
 export interface App {
@@ -40,7 +44,7 @@ export interface App {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-export interface AppPlan extends Omit<App, 'stacks'> {
+export interface AppPlan extends Omit<App, 'stacks'>, Resumption {
   readonly stack: Stack;
   /** The saved plan. */
   readonly file: string;
@@ -81,6 +85,7 @@ export async function withStackPlan<T>(
   const { purpose } = options;
   for (const warning of stack.warnings) console.error(`warning: ${warning}`);
   const stateOnly = purpose === 'state-only';
+  const writes = purpose === 'deploy' || purpose === 'adopt';
   const unreachable = stateOnly ? undefined : await firstUnreachable(stack.clusters);
   const lacksDocker = stateOnly || unreachable !== undefined;
   const isBlind = refreshesWhatItForgets(terraform) && stack.clusters.some(hasLostMachine);
@@ -89,21 +94,30 @@ export async function withStackPlan<T>(
       terraform,
       stack,
       env: { ...env, ...more },
-      locks: purpose === 'deploy' && args[0] === 'plan',
+      locks: writes && args[0] === 'plan',
     });
-  const flags = ['-input=false', '-no-color', ...(purpose === 'deploy' ? [] : ['-lock=false'])];
+  const flags = ['-input=false', '-no-color', ...(writes ? [] : ['-lock=false'])];
   const directory = mkdtempSync(join(tmpdir(), 'pgraft-plan-'));
   try {
     const file = join(directory, 'tfplan');
     const planning = ['plan', ...flags, `-out=${file}`, ...(lacksDocker || isBlind ? ['-refresh=false'] : [])];
     await run(['init', ...flags]);
-    const text = await (lacksDocker ? withDockerStandIn(async (more) => run(planning, more)) : run(planning));
-    const json = await run(['show', '-json', '-no-color', file]);
-    if (options.stack === undefined) expectCluster(json, stack);
+    const makePlan = async () => ({
+      text: await (lacksDocker ? withDockerStandIn(async (more) => run(planning, more)) : run(planning)),
+      json: await run(['show', '-json', '-no-color', file]),
+    });
+    const first = await makePlan();
+    if (options.stack === undefined) expectCluster(first.json, stack);
+    const resumed =
+      writes && !lacksDocker
+        ? await resumeStack(first.json, purpose, { terraform, stack, env }, directory)
+        : { isMended: false, unproven: [] };
+    const { text, json } = resumed.isMended ? await makePlan() : first;
     const unrefreshed = unreachable ?? (isBlind ? 'OpenTofu would ask the lost machine' : undefined);
     const { reviews, secrets } = await reviewsOf(json, { stateOnly, unrefreshed });
     const others = otherChangesIn(json);
-    return await work({ stack, terraform, env, file, text: changesOnly(text), reviews, secrets, others, unreachable });
+    const planned = { file, text: changesOnly(text), reviews, secrets, others, unreachable };
+    return await work({ stack, terraform, env, ...planned, ...resumed });
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -1,19 +1,52 @@
 /** npm run adopt: adopts a running cluster whose Terraform state is lost or belongs to another checkout. */
 import { commandName, projectNoun } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
+import { isAboutApp } from '../app/find-cluster.js';
+import { NotInAppError, withAppPlan, type AppPlan } from '../app/plan-app.js';
 import { openCommand } from '../lib/command-line.js';
+import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { enter } from '../operations/entry/enter.js';
 import { adopt } from '../operations/adoption/adopt.js';
+import { hasStandaloneServers } from '../operations/checks/stack-kind.js';
 import { reviewText } from '../plan/markdown.js';
+import { withoutSecrets } from '../plan/redact.js';
 import { openDocker } from '../access/docker.js';
 
-export const command = openCommand('adopt').description(
-  `Adopt a running cluster into this ${projectNoun} when its Terraform state was lost, is old or is in another ${projectNoun}. Nothing in Docker is changed.`,
-);
+export const command = openCommand('adopt')
+  .description(
+    `Adopt a running cluster into this ${projectNoun}, or into a stack of your own app, when its Terraform state was lost, is old or is in another ${projectNoun}. Nothing in Docker is changed.`,
+  )
+  .option('--stack <name>', 'the stack of your own app, if several have a cluster');
 
 export async function run(): Promise<number> {
+  const { stack } = command.opts<{ readonly stack?: string }>();
+  if (stack !== undefined && !isAboutApp(stack))
+    throw new UserError('--stack is for a CDKTF app of your own, and this cluster is standalone; leave it out');
+  const isInApp =
+    stack !== undefined || (isAboutApp() && !(await hasStandaloneServers(loadSettings(projectDirectory).prefix)));
+  if (!isInApp) return adoptStandalone();
+  try {
+    return await withAppPlan({ stack, purpose: 'adopt' }, showAdopted);
+  } catch (error) {
+    if (error instanceof NotInAppError) return adoptStandalone();
+    throw error;
+  }
+}
+
+function showAdopted({ stack, unreachable, isMended, reviews, secrets }: AppPlan): number {
+  if (unreachable !== undefined) throw new UserError(`nothing was changed: ${unreachable}`);
+  for (const review of reviews) console.log(`${withoutSecrets(reviewText(review), secrets)}\n`);
+  if (!isMended)
+    throw new UserError(
+      `nothing was changed: there is nothing to take into the state of stack ${stack.name}; the review above says what ${commandName('deploy')} would do`,
+    );
+  console.log(`${commandName('deploy')} does what the review above says, and completes the state.`);
+  return 0;
+}
+
+async function adoptStandalone(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   const { prefix } = settings;
   const what = commandName('adopt');

@@ -1,5 +1,6 @@
 /** npm run deploy: plans, reviews, and deploys unless that is Dangerous. Exit status: 0 deployed, 3 Dangerous, 1 error. */
 import { isDeepStrictEqual } from 'node:util';
+import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { openDocker } from '../access/docker.js';
@@ -11,6 +12,7 @@ import { runToCompletion } from '../lib/interruption.js';
 import { projectDirectory } from '../lib/paths.js';
 import { hasColours } from '../lib/progress.js';
 import { openReport } from '../lib/report.js';
+import { quote } from '../lib/shell.js';
 import { knownSecrets } from '../state/secrets.js';
 import { planReview } from '../operations/checks/plan-review.js';
 import { startCluster } from '../operations/deploy/start.js';
@@ -64,7 +66,7 @@ export async function run(): Promise<number> {
 async function deployApp(plan: AppPlan): Promise<void> {
   const { stack, terraform, env, file, secrets, unreachable } = plan;
   const reviews = plan.reviews.map((review) => besideOthers(review, plan.others));
-  showAndCheck(reviews, secrets, withoutCredentials(plan.text));
+  showAndCheck(reviews, secrets, withoutCredentials(plan.text), adoptAdvice(plan));
   if (unreachable !== undefined) throw new UserError(`nothing was deployed: ${unreachable}`);
   // Terraform refuses the saved plan if the state has changed since
   const args = ['apply', '-input=false', ...(hasColours(process.stdout.isTTY, env) ? [] : ['-no-color']), file];
@@ -76,6 +78,14 @@ async function deployApp(plan: AppPlan): Promise<void> {
   if (interruptedBy !== undefined)
     throw new InterruptedError(interruptedBy, 'interrupted: what was made so far stays; the next deploy resumes');
   throw new UserError(`${terraform} apply of stack ${stack.name} failed; see the error above`);
+}
+
+function adoptAdvice({ stack, unproven }: AppPlan): string {
+  if (unproven.length === 0) return '';
+  return (
+    `\nOnly if no other stack has cluster ${unproven.join(', ')}, take it into the state of this one, and deploy again:\n` +
+    `  ${commandName('adopt', '--stack', quote(stack.name))}`
+  );
 }
 
 /**
@@ -99,8 +109,8 @@ async function deployStandalone(): Promise<void> {
 }
 
 /** @param raw Terraform's own plan, which may have hundreds of lines @throws StoppedError */
-function showAndCheck(reviews: readonly Review[], secrets: readonly string[], raw?: string): void {
+function showAndCheck(reviews: readonly Review[], secrets: readonly string[], raw?: string, advice = ''): void {
   for (const text of [...reviews.map(reviewText), raw ?? []].flat()) console.log(`${withoutSecrets(text, secrets)}\n`);
   const stop = whyStop(reviews, command.opts<Options>().allowDangerous === true);
-  if (stop !== undefined) throw new StoppedError(stop.message, stop.status);
+  if (stop !== undefined) throw new StoppedError(`${stop.message}${advice}`, stop.status);
 }

@@ -1,12 +1,10 @@
 /** Roll runs before a container of a running cluster is replaced. It lets only one server stop at a time. */
 import { readHookCall } from '../../cluster/hook-input.js';
+import { answeringObjects, openDocker } from '../access/docker.js';
 import { main } from '../lib/command.js';
-import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
-import { withDepartureTools } from '../operations/members/departure-tools.js';
 import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
-import { prepareReplacement } from '../operations/members/roll.js';
-import { awaitTurn } from '../operations/sites/reconcile-site.js';
-import { passiveSite } from '../operations/sites/rules.js';
+import { awaitReplacement } from '../operations/deploy/await-replacement.js';
+import { removeUnmanagedServer } from '../operations/deploy/sweep-own-stack.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('roll', process.env);
@@ -15,10 +13,8 @@ await main(async () => {
     return 0;
   }
   await checkAndPrepareDeploy(cluster);
-  await withDepartureTools(cluster, openRollingUpdateLock(cluster.prefix), async (tools) => {
-    if ((await passiveSite(cluster, tools.live.docker)) === undefined) return prepareReplacement(input, tools);
-    // no Check follows for a server that goes
-    if (input.node in cluster.definitions) await awaitTurn(input, tools.lock, tools.report);
-  });
+  const { containers } = await answeringObjects(cluster.prefix, openDocker());
+  const isReplaced = containers.some(({ node, id }) => node === input.node && id !== input.containerId);
+  if (!isReplaced || !(await removeUnmanagedServer(cluster, input.node))) await awaitReplacement(input, cluster);
   return 0;
 });

@@ -10,6 +10,7 @@ import { removeSecrets, secretsPath } from '../state/secrets.js';
 import { stopAbandonedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
 import { sweepBeforeTeardown } from '../operations/deploy/sweep-killed.js';
+import { sweepOwnStack } from '../operations/deploy/sweep-own-stack.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { openDocker } from '../access/docker.js';
 
@@ -27,6 +28,7 @@ await main(async () => {
   // an unmanaged container would keep Terraform from removing its volume
   await stopAbandonedRestore(prefix, docker);
   await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], docker);
+  if (cluster.ownStack === true) await sweepOwnStack(cluster, docker);
   await sweepBeforeTeardown(prefix, docker);
   forgetFormerState(prefix);
   changeRecord(prefix, {

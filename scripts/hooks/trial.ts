@@ -2,8 +2,11 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
+import { removeUnmanagedServer } from '../operations/deploy/sweep-own-stack.js';
 
 await main(async () => {
-  await checkAndPrepareDeploy(readHookCall('trial', process.env).cluster);
+  const { input, cluster } = readHookCall('trial', process.env);
+  await checkAndPrepareDeploy(cluster);
+  await removeUnmanagedServer(cluster, input.node);
   return 0;
 });

@@ -46,7 +46,7 @@ export interface BusyPort {
   readonly holder: string | undefined;
 }
 
-/** A cluster to be created. The fixes differ for one in a user's stack, which reads no variables and has no `adopt`. */
+/** A cluster to be created. The fixes differ for one in a user's stack, which reads no variables. */
 type Declared = ClusterTopology & Pick<HookCluster, 'ownStack'>;
 
 export interface ObstacleOptions {
@@ -210,7 +210,8 @@ export function unmanagedObstacles(
   if (first === undefined) return [];
   const advice = ownStack
     ? "state of this stack does not know that: it belongs to another stack, or this stack was renamed or has lost its state. Put the stack's " +
-      'name or its backend back, or move the state along (the default is the file terraform.<stack>.tfstate), choose another prefix'
+      'name or its backend back, or move the state along (the default is the file terraform.<stack>.tfstate). If no state has the ' +
+      `cluster, as after a first deploy that was killed, run ${commandName('adopt')}. Otherwise choose another prefix`
     : `state of this ${projectNoun} does not know that: it belongs to another ${projectNoun}, or that state was lost. Work in ` +
       `that ${projectNoun}, take the cluster over into this one with ${commandName('adopt')}, choose another prefix with PGRAFT_PREFIX`;
   return [

@@ -119,7 +119,7 @@ it('refuses a renamed stack, and says how to get back', async () => {
   const { status, output } = await app.deploy();
   expect(status, output).toBe(1);
   expect(output).toContain("this stack was renamed or has lost its state. Put the stack's name");
-  expect(output).not.toContain('adopt');
+  expect(output).toMatch(/If no state has the cluster, .* adopt/);
 });
 
 it('does not wait for the ports of a cluster that another stack has', async () => {

@@ -11,11 +11,13 @@ import * as z from 'zod';
 import { encodeCatalog } from '../../../cluster/catalog.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import { declarationHash, type Declaration } from '../../../cluster/declaration.js';
-import { hookAddress, hookAt, type HookName } from '../../../cluster/hooks.js';
+import { portOf } from '../../../cluster/endpoints.js';
+import { hookAddress, hookNames, type HookName } from '../../../cluster/hooks.js';
 import { onMachine } from '../../../cluster/hosts.js';
 import { settingTriggers } from '../../../cluster/join-triggers.js';
 import { markerAddress } from '../../../cluster/marker.js';
 import { placementTriggers } from '../../../cluster/preferred-primary.js';
+import { variablesIn } from '../../../cluster/settings/traces.js';
 import { definitionLabel, maximumNodes, volumeName } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../preflight/guards.js';
 import type { Container } from '../../access/docker.js';
@@ -37,7 +39,9 @@ const planSchema = z.object({
         type: z.string(),
         name: z.string(),
         provider_name: z.string(),
-        change: z.object({ after: values.nullable() }),
+        previous_address: z.string().optional(),
+        action_reason: z.string().optional(),
+        change: z.object({ before: values.nullish(), after: values.nullish() }),
       }),
     )
     .default([]),
@@ -56,9 +60,26 @@ const planSchema = z.object({
   }),
 });
 
-type Plan = z.infer<typeof planSchema>;
-type Planned = Plan['resource_changes'][number];
+export type Plan = z.infer<typeof planSchema>;
+export type Planned = Plan['resource_changes'][number];
 type Values = Readonly<Record<string, unknown>>;
+
+/** An entry of a state file. */
+export interface StateResource {
+  readonly mode: 'managed';
+  readonly type: string;
+  readonly name: string;
+  readonly provider: string;
+  readonly instances: readonly [StateInstance];
+}
+
+interface StateInstance {
+  readonly status?: 'tainted';
+  readonly schema_version: number;
+  readonly attributes: Values;
+  readonly sensitive_attributes: readonly unknown[];
+  readonly dependencies: readonly string[];
+}
 
 /** The cluster's objects in Docker. */
 export interface Present {
@@ -83,9 +104,37 @@ export interface Present {
   readonly identity?: string | undefined;
 }
 
+export function parsePlan(json: string): Plan {
+  return planSchema.parse(JSON.parse(json));
+}
+
 /** @param planJson the plan of a stack without state @returns the state file's text, with existing objects only */
 export function rebuildState(planJson: string, present: Present): string {
-  const plan = planSchema.parse(JSON.parse(planJson));
+  const plan = parsePlan(planJson);
+  const outputs = Object.entries(plan.planned_values.outputs).map(([key, { type, value }]) => [key, { value, type }]);
+  const state = {
+    ...emptyState(plan),
+    serial: 1,
+    outputs: Object.fromEntries(outputs) as Values,
+    resources: rebuildResources(plan, plan.resource_changes, present),
+  };
+  return `${JSON.stringify(state, undefined, 2)}\n`;
+}
+
+export function emptyState({ terraform_version }: Plan) {
+  return {
+    version: 4,
+    terraform_version,
+    serial: 0,
+    lineage: randomUUID(),
+    outputs: {},
+    resources: [],
+    check_results: null,
+  };
+}
+
+/** The entries for those of `wanted` that exist, or have run. */
+export function rebuildResources(plan: Plan, wanted: readonly Planned[], present: Present): StateResource[] {
   const ids = new Map(plan.resource_changes.map(({ address }) => [address, randomUUID() as string]));
   if (present.identity !== undefined) ids.set(markerAddress('marker'), present.identity);
   const dependencies = dependenciesIn(plan);
@@ -99,13 +148,13 @@ export function rebuildState(planJson: string, present: Present): string {
       key?.split('.')[1],
     ]),
   );
-  const resources = plan.resource_changes.flatMap((planned) => {
+  return wanted.flatMap((planned): StateResource[] => {
     const { address, type, name, provider_name: provider } = planned;
     const alias = aliases.get(address);
     const attributes = type === 'terraform_data' ? hook(planned, ids, present) : dockerObject(planned, present, alias);
     if (attributes === undefined) return [];
     const instance = {
-      ...(address === hookAddress('join') && isJoinDue(present) && { status: 'tainted' }),
+      ...(address === hookAddress('join') && isJoinDue(present) && { status: 'tainted' as const }),
       schema_version: versions.get(address) ?? 0,
       attributes,
       sensitive_attributes: [],
@@ -121,17 +170,6 @@ export function rebuildState(planJson: string, present: Present): string {
       },
     ];
   });
-  const outputs = Object.entries(plan.planned_values.outputs).map(([key, { type, value }]) => [key, { value, type }]);
-  const state = {
-    version: 4,
-    terraform_version: plan.terraform_version,
-    serial: 1,
-    lineage: randomUUID(),
-    outputs: Object.fromEntries(outputs) as Values,
-    resources,
-    check_results: null,
-  };
-  return `${JSON.stringify(state, undefined, 2)}\n`;
 }
 
 /** Whether a deploy has failed or was killed halfway, which only its own state would tell. */
@@ -185,10 +223,18 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
   guard: asDeclared,
   admit: asDeclared,
   trial: (_declared, { applied }) => ({ triggers: applied && { settings: trialHash(applied.cluster) } }),
-  leave: asDeclared,
-  roll: (declared, present) => ofContainer(containerId(declared, present) ?? ''),
+  leave: (declared, present) => {
+    const actual = containerOf(declared, present) && { present: 'yes' };
+    return { ...(actual && { input: actual }), triggers: actual };
+  },
+  roll: (declared, present) => {
+    const container = containerOf(declared, present);
+    const { input, triggers } = ofContainer(container?.id ?? '');
+    const actual = container && { present: 'yes', raftAddress: actualRaftAddress(declared, container) };
+    return { input: { ...input, ...actual }, triggers };
+  },
   check: (declared, present) => {
-    const id = containerId(declared, present);
+    const id = containerOf(declared, present)?.id;
     return id === undefined ? undefined : ofContainer(id);
   },
   join: (_declared, { applied }, ids) => {
@@ -238,7 +284,7 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
   const declared = after['input'] as Values;
   // the next deploy makes one, and gives its id to the servers
   if (address === markerAddress('marker') && present.identity === undefined) return undefined;
-  const name = hookAt(address);
+  const name = hookNames.find((one) => one === declared['hook']);
   const ofOther: Actual = address === markerAddress('volumes') ? { triggers: { kept: true } } : {};
   const actual = name === undefined ? ofOther : rebuilds[name](declared, present, ids);
   if (actual === undefined) return undefined;
@@ -254,8 +300,16 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
   };
 }
 
-function containerId(declared: Values, { containers }: Present): string | undefined {
-  return containers.find(({ container }) => container === declared['container'])?.id;
+function containerOf(declared: Values, { containers }: Present): Container | undefined {
+  return containers.find(({ container }) => container === declared['container']);
+}
+
+/** Roll refuses another raftPort only if it knows the one in use. */
+function actualRaftAddress({ raftAddress }: Values, { environment = [] }: Container): unknown {
+  const port = portOf(variablesIn(environment).get('PGRAFT_LISTEN_ADDRESS') ?? '');
+  return typeof raftAddress === 'string' && port !== undefined
+    ? raftAddress.replace(/\d+$/, String(port))
+    : raftAddress;
 }
 
 function ofContainer(id: string): Actual {

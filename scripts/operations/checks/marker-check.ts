@@ -24,6 +24,7 @@ import { EmptyMembersError, findData } from '../backups/find-data.js';
 import { requestedRestore } from '../backups/pending-restore.js';
 import type { PendingDeploy } from './pending-deploy.js';
 import { objectsAmong, pullResources } from './stack-state.js';
+import type { Managed } from './unmanaged.js';
 import type { RuleFindings } from './walk-rules.js';
 
 /** Read-only. @throws UnreachableError */
@@ -100,11 +101,37 @@ const storedPart = z.object({ id: z.string(), input: z.object({ value: markerInp
  *
  * @returns undefined if the cluster has not formed, or a release has deployed it last
  */
-export async function pullMarker({ prefix, beginEmpty }: HookCluster): Promise<Marker | undefined> {
+export async function pullMarker(cluster: HookCluster): Promise<Marker | undefined> {
+  return markerAmong(cluster, await pullForHook());
+}
+
+const storedGuard = z.object({
+  input: z.object({ value: z.object({ hook: z.literal('guard'), prefix: z.string() }) }),
+});
+
+/** For a hook. @returns undefined if the saved state has nothing of the cluster yet, as early in its first deploy */
+export async function pullManaged(cluster: HookCluster): Promise<Managed | undefined> {
+  const { prefix } = cluster;
+  const resources = await pullForHook();
+  if (!resources.some((one) => storedGuard.safeParse(one).data?.input.value.prefix === prefix)) return undefined;
+  return { ids: idsAmong(prefix, resources), marker: markerAmong(cluster, resources)?.id };
+}
+
+async function pullForHook(): Promise<unknown[]> {
   const directory = process.env[hookDirectoryVariable];
-  if (directory === undefined) return undefined;
   const fix = 'only the state tells whether the servers are its own; run this again when it can be read';
-  const resources = await pullResources(callingTerraform(), resolve(directory), fix);
+  return directory === undefined ? [] : pullResources(callingTerraform(), resolve(directory), fix);
+}
+
+/** A volume that was made by hand may lack the label, and a container that was taken in until Terraform reads it. */
+function idsAmong(prefix: string, resources: readonly unknown[]): string[] {
+  const named = resources.flatMap((one) => storedObject.safeParse(one).data ?? []);
+  return named.flatMap(({ id, name }) => (name.startsWith(`${prefix}-`) ? id : []));
+}
+
+const storedObject = z.object({ id: z.string(), name: z.string() });
+
+function markerAmong({ prefix, beginEmpty }: HookCluster, resources: readonly unknown[]): Marker | undefined {
   const parts = resources.flatMap((attributes) => storedPart.safeParse(attributes).data ?? []);
   const find = (part: MarkerPart) =>
     parts.find(({ input: { value } }) => value.prefix === prefix && value.part === part);

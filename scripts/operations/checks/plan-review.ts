@@ -60,6 +60,7 @@ import { expectSameEngine } from './same-engine.js';
 import { objectsAmong } from './stack-state.js';
 import { readSentSettings } from '../settings/sent-settings.js';
 import { whyUnreachable } from '../../access/engines.js';
+import { reviewUnmanaged } from './unmanaged-review.js';
 import { checkVersion } from './version-check.js';
 
 /** @throws UserError when no plan can be made */
@@ -130,9 +131,7 @@ export async function reviewsOf(
   const all = { reviews: [] as Review[], secrets: [] as string[] };
   // one at a time, because the home and the engine are variables of this process
   for (const planned of clusters) {
-    // the record has the machines of a cluster that the plan no longer declares
-    const variables = { PGRAFT_PREFIX: planned.prefix, ...declarationOf(planned.prefix, planned.plan)?.variables };
-    await withVariables(variables, async () => {
+    await withHookVariables(planned, async () => {
       all.reviews.push(await inOneReading(async () => reviewOf(planned, beside, options)));
       all.secrets.push(...knownSecrets(planned.prefix));
     });
@@ -155,9 +154,11 @@ async function reviewOf(
       openDocker(),
     );
   const found = await gather(prefix, situation, { plan, cluster, standalone: false, deleted: beside.removed });
+  const lacking = cluster && hasDocker(situation) ? await reviewUnmanaged(cluster, plan, found) : {};
   const destroys = declaration !== undefined && found.changes.declared.length === 0;
   const made = review({
     ...found,
+    ...lacking,
     ...beside,
     shrinkBelowMajority,
     destroys,
@@ -171,7 +172,9 @@ async function reviewOf(
 }
 
 /** Runs `work` with the variables that the cluster's hooks have. An empty variable counts as unset. */
-async function withVariables(variables: Readonly<Record<string, string>>, work: () => Promise<void>): Promise<void> {
+export async function withHookVariables({ prefix, plan }: PlannedCluster, work: () => Promise<void>): Promise<void> {
+  // the record has the machines of a cluster that the plan no longer declares
+  const variables = { PGRAFT_PREFIX: prefix, ...declarationOf(prefix, plan)?.variables };
   const usual = Object.fromEntries(Object.keys(variables).map((name) => [name, process.env[name] ?? '']));
   Object.assign(process.env, variables);
   try {

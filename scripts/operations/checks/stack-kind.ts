@@ -2,7 +2,7 @@
 import { commandName } from '../../../base/commands.mjs';
 import { statePath } from '../../../cluster/state-path.js';
 import { UnreachableError } from '../../access/docker-errors.js';
-import { openDocker, type Docker } from '../../access/docker.js';
+import { answeringObjects, openDocker, type Docker } from '../../access/docker.js';
 import { readServerRecords, RecordsUnansweredError } from '../../access/server-records.js';
 import { UserError } from '../../lib/errors.js';
 import { findUnmanaged, removalCommands } from '../../preflight/guards.js';
@@ -31,6 +31,15 @@ export async function isInOwnStack(prefix: string, docker: Docker = openDocker()
   }
 }
 
+/** Whether this engine has a standalone cluster, as `restore --as` makes one beside a user's app. */
+export async function hasStandaloneServers(prefix: string): Promise<boolean> {
+  const docker = openDocker();
+  const objects = await answeringObjects(prefix, docker).catch((error: unknown) => {
+    if (!(error instanceof UnreachableError)) throw error;
+  });
+  return objects !== undefined && objects.containers.length > 0 && !(await isInOwnStack(prefix, docker));
+}
+
 /** A damaged one counts: the standalone commands say how to fix it. */
 async function hasStandaloneState(prefix: string): Promise<boolean> {
   try {
@@ -54,10 +63,11 @@ export async function refuseOwnStack(
     );
   const instead =
     command === 'adopt'
-      ? `${commandName('start')} repairs it, and ${stackDeploy} changes it. If that stack has lost its state, put it back from its backend`
+      ? `${commandName('start')} repairs it, and ${stackDeploy} changes it. If that stack has lost its state, put it back from its backend, or run ${commandName('adopt')} in the directory of its app`
       : `Delete its PgraftCluster from the code and run ${stackDeploy} --allow-dangerous, or remove the whole stack with npx cdktf destroy <stack>. ` +
         `If that stack has lost its state, and the cluster may go with all its data, run: ${removalCommands(await findUnmanaged(prefix, docker)).join(' && ')}`;
+  const scope = command === 'adopt' ? 'no app here declares it' : `${commandName(command)} is for standalone clusters`;
   throw new UserError(
-    `nothing was changed: cluster ${prefix} belongs to a stack of your own, and ${commandName(command)} is for standalone clusters. ${instead}`,
+    `nothing was changed: cluster ${prefix} belongs to a stack of your own, and ${scope}. ${instead}`,
   );
 }

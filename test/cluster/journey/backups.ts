@@ -29,7 +29,7 @@ export const restoreDatabase: Step = {
   },
 };
 
-/** The copy is a standalone cluster, the only kind that `adopt` and `destroy` serve. */
+/** The copy is a standalone cluster, the only kind that `destroy` serves. */
 export const restoreCopy: Step = {
   title: 'restore makes a copy, which another folder adopts and destroys',
   commands: ['restore', 'adopt', 'destroy'],

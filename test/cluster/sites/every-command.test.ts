@@ -47,7 +47,7 @@ const rows: Record<Name, Row> = {
   'rotate-tls': both([1, /TLS/]),
   'update-postgres': both([0, /The image has PostgreSQL|is available/]),
   recover: both('refuses'),
-  adopt: both('refuses'),
+  adopt: both([1, /there is nothing to take into the state/]),
   destroy: both([1, /belongs to a stack of your own/], '--yes'),
   // last, since it makes the move
   promote: { following: [0, /Cluster is healthy/], demoted: 'refuses' },

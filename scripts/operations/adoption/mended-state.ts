@@ -1,0 +1,173 @@
+/** Adds to the state of a user's stack what it lacks of a cluster. The stack's other resources stay as they are. Pure. */
+import * as z from 'zod';
+import type { HookName } from '../../../cluster/hooks.js';
+import { onMachine } from '../../../cluster/hosts.js';
+import { containerName } from '../../../cluster/topology.js';
+import type { Container } from '../../access/docker.js';
+import { field } from '../../plan/terraform-plan.js';
+import type { NamedObject } from '../../preflight/guards.js';
+import type { UnmanagedObject } from '../checks/unmanaged.js';
+import {
+  emptyState,
+  parsePlan,
+  rebuildResources,
+  type Plan,
+  type Planned,
+  type StateResource,
+} from './rebuilt-state.js';
+
+export interface Mending {
+  readonly prefix: string;
+  /** All of the cluster's objects, and its servers among them. */
+  readonly objects: readonly NamedObject[];
+  readonly containers: readonly Container[];
+  /** Those that the state lacks. */
+  readonly taken: readonly UnmanagedObject[];
+  /** The ids of the containers that the next deploy is to replace, whatever they are like. */
+  readonly stopped: readonly string[];
+}
+
+/**
+ * Terraform puts a hook into the state before it runs the script, and taints it only when that has failed. So after a
+ * kill none of these is known to have ended. The hooks that follow Join have its id as a trigger.
+ */
+const repeated: readonly HookName[] = ['join', 'pooler', 'exporter', 'protect', 'version'];
+
+const stateSchema = z.looseObject({
+  serial: z.int(),
+  resources: z.array(
+    z.looseObject({
+      module: z.string().optional(),
+      mode: z.string(),
+      type: z.string(),
+      name: z.string(),
+      instances: z.array(z.looseObject({ attributes: z.looseObject({ id: z.unknown().optional() }).optional() })),
+    }),
+  ),
+});
+
+type Stored = z.infer<typeof stateSchema>['resources'][number];
+
+/**
+ * @param pulled what `terraform state pull` has printed
+ * @param planJson a plan from that state
+ * @returns the text for `terraform state push`
+ */
+export function mendState(pulled: string, planJson: string, mending: Mending): string {
+  const plan = parsePlan(planJson);
+  const state = stateSchema.parse(pulled.trim() === '' ? emptyState(plan) : JSON.parse(pulled));
+  const added = [...objectEntries(plan, mending), ...hookEntries(plan, mending)];
+  const replaced = added.map(addressOf);
+  for (const { address, previous_address: previous } of plan.resource_changes)
+    if (previous !== undefined && replaced.includes(address)) replaced.push(previous);
+  const kept = state.resources.filter((one) => !isOfRoot(one) || !replaced.includes(addressOf(one)));
+  const resources = [...kept, ...stateSchema.shape.resources.parse(added)].map((one) => withTaint(one, mending));
+  // the backend refuses the push if another run has saved this serial, or a later one
+  return JSON.stringify({ ...state, serial: state.serial + 1, resources });
+}
+
+function isOfRoot({ module, mode }: Stored): boolean {
+  return module === undefined && mode === 'managed';
+}
+
+function addressOf({ type, name }: Pick<Stored, 'type' | 'name'>): string {
+  return `${type}.${name}`;
+}
+
+function withTaint(resource: Stored, { prefix, stopped }: Mending): Stored {
+  const isRepeated = repeated.some((hook) => addressOf(resource) === `terraform_data.${prefix}-${hook}`);
+  const instances = resource.instances.map((one) =>
+    isRepeated || stopped.some((id) => id === one.attributes?.id) ? { ...one, status: 'tainted' } : one,
+  );
+  return isOfRoot(resource) ? { ...resource, instances } : resource;
+}
+
+function objectEntries(plan: Plan, mending: Mending): StateResource[] {
+  const wanted = plan.resource_changes.filter(({ type, change }) => type.startsWith('docker_') && change.after);
+  const declared = rebuildResources(plan, wanted, { objects: mending.taken, containers: mending.containers });
+  return mending.taken.map((object) => {
+    const entry = declared.find(({ instances: [{ attributes }] }) => attributes['id'] === object.id);
+    if (entry === undefined) return undeclaredEntry(plan, object, mending);
+    const [instance] = entry.instances;
+    const actual = object.made && { image: object.made.image, env: object.made.environment };
+    return { ...entry, instances: [{ ...instance, attributes: { ...instance.attributes, ...actual } }] };
+  });
+}
+
+/** For what reverted code no longer declares. Terraform reads the rest from Docker, and then removes it in order. */
+function undeclaredEntry(plan: Plan, { kind, name, id, machine }: NamedObject, { prefix }: Mending): StateResource {
+  const type = `docker_${kind}`;
+  const sibling = plan.resource_changes.find(
+    (one) => one.type === type && one.change.after && String(one.change.after['name']).startsWith(`${prefix}-`),
+  );
+  if (sibling === undefined) throw new Error(`the plan declares no ${kind} of cluster ${prefix}`);
+  const key = plan.configuration.root_module.resources.find((one) => one.address === sibling.address);
+  const alias = machine ? onMachine(`${prefix}-machine`, machine.id) : key?.provider_config_key?.split('.')[1];
+  const network = onMachine(`${prefix}-network`, machine?.id);
+  const names = { container: name, volume: name.replace(/-data$/, '_data'), network };
+  const onNetwork = [`terraform_data.${prefix}-guard`, `docker_network.${network}`];
+  const dependencies = {
+    container: [...onNetwork, `docker_volume.${name}_data`],
+    volume: onNetwork,
+    network: onNetwork.slice(0, 1),
+  };
+  const version = plan.planned_values.root_module.resources.find((one) => one.address === sibling.address);
+  return {
+    mode: 'managed',
+    type,
+    name: names[kind],
+    provider: `provider["${sibling.provider_name}"]${alias === undefined ? '' : `.${alias}`}`,
+    instances: [
+      {
+        schema_version: version?.schema_version ?? 0,
+        attributes: { ...(kind === 'container' && { must_run: false }), id, name },
+        sensitive_attributes: [],
+        dependencies: dependencies[kind],
+      },
+    ],
+  };
+}
+
+/** Terraform runs a missing create hook by itself. It would skip a missing destroy hook, and Guard would refuse. */
+function hookEntries(plan: Plan, mending: Mending): StateResource[] {
+  const { prefix, objects, containers } = mending;
+  const wanted = plan.resource_changes.filter(
+    (one) =>
+      one.type === 'terraform_data' &&
+      field(one.change.after ?? undefined, 'prefix') === prefix &&
+      isLacking(one, mending),
+  );
+  return rebuildResources(plan, wanted, { objects, containers }).map((entry) => {
+    const [, slot] = /-(?:leave|roll)(\d)$/.exec(entry.name.replace('pooler-roll', '')) ?? [];
+    if (slot === undefined) return entry;
+    // the code of an empty slot has no container that these could depend on
+    const server = containerName(prefix, Number(slot));
+    const [instance] = entry.instances;
+    const all = new Set([...instance.dependencies, `docker_container.${server}`, `docker_volume.${server}_data`]);
+    return { ...entry, instances: [{ ...instance, dependencies: [...all].sort() }] };
+  });
+}
+
+function isLacking({ change, action_reason: reason }: Planned, { containers, taken }: Mending): boolean {
+  const [before, after] = [change.before ?? undefined, change.after ?? undefined];
+  const server = containers.find(({ container }) => container === field(after, 'container'));
+  const isMissing = before === undefined || reason === 'replace_because_tainted';
+  const isTaken = (pattern: RegExp) => taken.some(({ name }) => pattern.test(name));
+  switch (field(after, 'hook')) {
+    case 'guard':
+    case 'teardown':
+    case 'veto':
+      return isMissing;
+    case 'leave':
+      // in a shrink, it has left the state because it has run. It may run again
+      return server !== undefined && field(before, 'present') !== 'yes';
+    case 'roll':
+      return server !== undefined && field(before, 'containerId') !== server.id;
+    case 'pooler-resume':
+      return isTaken(/-r[wo](-\d)?$/);
+    case 'pooler-roll':
+      return isTaken(new RegExp(`-r[wo]-${String(field(after, 'node'))}$`));
+    default:
+      return false;
+  }
+}

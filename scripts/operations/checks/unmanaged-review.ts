@@ -1,0 +1,33 @@
+/** What the review of a user's stack says of objects that its state lacks, and that Terraform therefore takes for gone. */
+import { commandName } from '../../../base/commands.mjs';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { hookAddress } from '../../../cluster/hooks.js';
+import { openDocker } from '../../access/docker.js';
+import type { ReviewInput } from '../../plan/situation.js';
+import type { TerraformPlan } from '../../plan/terraform-plan.js';
+import { listed } from '../../preflight/guards.js';
+import { findUnmanagedIn, inTheWay, managedIn, unprovenText } from './unmanaged.js';
+
+type Said = Pick<ReviewInput, 'changes' | 'refusals' | 'remarks' | 'marked'>;
+
+/** @returns what takes the place of `said` */
+export async function reviewUnmanaged(cluster: HookCluster, plan: TerraformPlan, said: Said): Promise<Partial<Said>> {
+  const { changes, refusals = [], remarks, marked } = said;
+  // Guard's obstacles and the marker's blockers have said it
+  const isGuarded = plan.resources.get(hookAddress('guard'))?.action === 'none';
+  if (!isGuarded || changes.loss !== undefined || marked?.kind === 'refused') return {};
+  const { own, unproven, foreign } = await findUnmanagedIn(cluster, managedIn(plan), openDocker());
+  const blocking = inTheWay(cluster, unproven);
+  const made = own.filter(({ kind }) => kind !== 'volume');
+  const nodes = changes.nodes.map((node) =>
+    node.action === 'restored' && [...made, ...blocking].some(({ name }) => name === node.container)
+      ? { ...node, causes: [{ setting: 'the state lacks its container' }] }
+      : node,
+  );
+  const remark = `The state lacks ${listed(made)}, which a deploy of this stack has made. ${commandName('deploy')} takes that in, and then plans again.`;
+  return {
+    changes: { ...changes, nodes },
+    ...(blocking.length > 0 && { refusals: [...refusals, foreign ?? unprovenText(cluster.prefix, blocking)] }),
+    ...(made.length > 0 && { remarks: [...remarks, remark] }),
+  };
+}
