@@ -9,6 +9,7 @@ import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { enter } from '../operations/entry/enter.js';
 import { adopt } from '../operations/adoption/adopt.js';
+import { adoptFirstDeploy } from '../operations/deploy/adopt-first-deploy.js';
 import { hasStandaloneServers } from '../operations/checks/stack-kind.js';
 import { reviewText } from '../plan/markdown.js';
 import { withoutSecrets } from '../plan/redact.js';
@@ -50,6 +51,12 @@ async function adoptStandalone(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   const { prefix } = settings;
   const what = commandName('adopt');
+  if (await adoptFirstDeploy(settings, what, openDocker())) {
+    console.log(
+      `The first deploy of cluster ${prefix} has not ended. ${commandName('start')} resumes it from here now.`,
+    );
+    return 0;
+  }
   // a state that is made during another operator's deploy would have half of that
   const review = await enter('adopt', { prefix, what }, async () => adopt(settings, openDocker(), openReport()));
   console.log(`\n${reviewText(review)}\n`);

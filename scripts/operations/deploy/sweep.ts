@@ -27,7 +27,7 @@ export async function sweepFirstDeploy(
 }
 
 /** The containers that answer; none if one shows a formed cluster, whose first deploy another checkout has finished. */
-async function startedAndUnformed(unmanaged: readonly NamedObject[], docker: Docker): Promise<NamedObject[]> {
+export async function startedAndUnformed(unmanaged: readonly NamedObject[], docker: Docker): Promise<NamedObject[]> {
   const containers = unmanaged.filter(({ kind }) => kind === 'container');
   const asked = containers.map(async (container) => {
     const answer = await askState(docker, container.name, answerLimit);
