@@ -1,4 +1,5 @@
 /** Every server mounts the backup volume, so Docker starts none while the folder behind it is missing. Pure. */
+import { singleQuoted } from '../lib/single-quoted.js';
 
 const missingFolder = /failed to mount local volume: mount (\/.*?):\/\S*-backups\/_data\b.*no such file or directory/;
 
@@ -6,6 +7,6 @@ const missingFolder = /failed to mount local volume: mount (\/.*?):\/\S*-backups
 export function backupFolderFix(error: string): string | undefined {
   const folder = missingFolder.exec(error)?.[1];
   if (folder === undefined) return undefined;
-  const quoted = /^[\w./-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", "'\\''")}'`;
+  const quoted = /^[\w./-]+$/.test(folder) ? folder : singleQuoted(folder);
   return `the backup folder ${folder} is missing: mount its disk, or go on without backups by sudo install -d -o 999 ${quoted}`;
 }

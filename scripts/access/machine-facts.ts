@@ -1,5 +1,6 @@
 /** What only a machine's kernel can tell, read over SSH from /proc. That needs no root, no image and no added program. */
 import type { Endpoint } from '../../cluster/endpoints.js';
+import { singleQuoted } from '../lib/single-quoted.js';
 import type { Engine } from './engine.js';
 
 const anyAddress = '0.0.0.0';
@@ -34,7 +35,7 @@ export async function roomOn(
   engine: Engine,
   directory: string,
 ): Promise<{ freeMemory: number | undefined; freeDisk: number | undefined }> {
-  const quoted = `'${directory.replaceAll("'", String.raw`'\''`)}'`;
+  const quoted = singleQuoted(directory);
   const text = await engine.shell(`grep MemAvailable /proc/meminfo; LC_ALL=C df -Pk ${quoted}; true`);
   const mebibytes = (pattern: RegExp) => {
     const kibibytes = pattern.exec(text)?.[1];

@@ -7,6 +7,7 @@ import { createHmac, randomBytes } from 'node:crypto';
 import { commandName } from '../../base/commands.mjs';
 import { shownName } from '../../cluster/catalog.js';
 import { UserError } from '../lib/errors.js';
+import { singleQuoted } from '../lib/single-quoted.js';
 import { matchesPassword, scramRounds, verifierOf } from '../lib/verifier.js';
 import type { Live } from '../access/open.js';
 import { ofCommand, recoverFromServers } from '../access/recover-secrets.js';
@@ -105,7 +106,7 @@ export function expectLogin(role: string, logins: ReadonlyMap<string, Login>): L
 
 /** Cause and fix for a role whose password is not known. */
 export function unknownRolePassword(role: string): string {
-  const word = /^\w[\w.-]*$/.test(role) ? role : `'${role.replaceAll("'", "'\\''")}'`;
+  const word = /^\w[\w.-]*$/.test(role) ? role : singleQuoted(role);
   return (
     `the password of role ${shownName(role)} is not known here, because this cluster did not generate it. ` +
     `It stays valid; ${commandName('rotate-password', word)} replaces it with a generated one`

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
 import { isShared, shared } from '../../lib/one-reading.js';
 import { outcomeOf } from '../../lib/shell.js';
+import { singleQuoted } from '../../lib/single-quoted.js';
 import { failureOf, type DockerOutcome } from '../docker-errors.js';
 import type { Docker } from '../docker.js';
 import { secretsCommand } from '../held-secrets.js';
@@ -95,7 +96,7 @@ const wholeScript = [
   // a PostgreSQL that hangs must not make the files miss their callers' deadlines
   'export VERIFIERS_WAIT=0.5',
   ...together.map((part) => {
-    const command = partCommands[part].map((word) => `'${word.replaceAll("'", String.raw`'\''`)}'`).join(' ');
+    const command = partCommands[part].map(singleQuoted).join(' ');
     const ending = `printf '${separator}%s${separator}%s${separator}' $? "$part_errors"`;
     return `{ part_errors=$(${command} </dev/null 2>&1 >&3); } 3>&1; ${ending}`;
   }),

@@ -31,6 +31,7 @@ import { findPortObstacles, isFree, listed } from '../../preflight/guards.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { RecoveryTarget } from './recovery-target.js';
 import type { Report } from '../../lib/report.js';
+import { singleQuoted } from '../../lib/single-quoted.js';
 import { removeSecrets, secretsPath } from '../../state/secrets.js';
 import { momentText } from '../../status/backup-lines.js';
 import { readBackups, restorableRanges } from '../../status/backups.js';
@@ -212,7 +213,7 @@ export async function chooseArchive(
 
 /** The shell command that sets `variables`. Some values are JSON. */
 export function exportCommand(variables: PreparedRestore['variables']): string {
-  const quoted = (value: string) => (/^[\w-]+$/.test(value) ? value : `'${value.replaceAll("'", "'\\''")}'`);
+  const quoted = (value: string) => (/^[\w-]+$/.test(value) ? value : singleQuoted(value));
   const assignments = Object.entries(variables).map(([name, value]) => `${name}=${quoted(value)}`);
   return `export ${assignments.join(' ')}`;
 }
