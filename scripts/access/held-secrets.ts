@@ -62,8 +62,8 @@ for mark in formation.token formation.consumed established; do ! test -e "pgraft
 for file in pgraft/members ${read.map((name) => `cluster/${name}`).join(' ')}; do
   ! test -f "$file" || echo "\${file#*/} $(base64 -w 0 <"$file") $(cksum <"$file")"
 done
-test -z "$3" ||
-  echo "roles $(PGOPTIONS="$2" timeout "\${VERIFIERS_WAIT:-5}" ${asSuperuser.join(' ')} --no-align --tuples-only --command "$3" | base64 -w 0)"`;
+test "$4" = 0 ||
+  echo "roles $(PGOPTIONS="$2" timeout "$4" ${asSuperuser.join(' ')} --no-align --tuples-only --command "$3" | base64 -w 0)"`;
 
 const rolesQuery = `select pg_catalog.json_build_object('isStandby', pg_catalog.pg_is_in_recovery(),
     'verifiers', pg_catalog.json_object_agg(rolname, coalesce(rolpassword, '')))
@@ -71,9 +71,9 @@ const rolesQuery = `select pg_catalog.json_build_object('isStandby', pg_catalog.
 
 const roles = z.object({ isStandby: z.boolean(), verifiers: z.record(z.string(), z.string()) });
 
-/** For `docker exec`. @param withVerifiers takes 5 s if PostgreSQL hangs */
-export function secretsCommand(withVerifiers: boolean, volume = volumeDirectory): string[] {
-  return ['sh', '-c', script, 'sh', volume, sessionOptions, withVerifiers ? rolesQuery : ''];
+/** For `docker exec`. @param verifiersWait seconds for PostgreSQL to give the verifiers; with 0 it is not asked */
+export function secretsCommand(verifiersWait: number, volume = volumeDirectory): string[] {
+  return ['sh', '-c', script, 'sh', volume, sessionOptions, rolesQuery, String(verifiersWait)];
 }
 
 /** @param output of secretsCommand() */

@@ -60,9 +60,9 @@ async function askServers(docker: Docker, prefix: string, patience: Patience) {
   const { containers, machines = [] } = objects;
   const doubts = withoutLost(machines).flatMap(({ problem }) => problem ?? []);
   const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-  const part = withVerifiers ? 'secretsAndVerifiers' : 'secrets';
+  const options = { deadline, withVerifiers };
   const outcomes = await Promise.all(
-    running.map(async (container) => ({ container, ...(await readPart(docker, container, part, { deadline })) })),
+    running.map(async (container) => ({ container, ...(await readPart(docker, container, 'secrets', options)) })),
   );
   const held = outcomes.flatMap(({ container, ok, stdout }) => (ok ? [parseHeld(container, stdout)] : []));
   const hasAnswered = (name: string) => held.some(({ container }) => container === name);

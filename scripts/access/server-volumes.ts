@@ -57,7 +57,7 @@ export async function readRunning(
 /** Undefined if nothing can run there. */
 export async function readVolume(server: ServerVolume, part: Part, docker: Docker): Promise<DockerOutcome | undefined> {
   const own = await readRunning(server, part, docker);
-  return onlyReading(async () => orTemporary(own, server, partCommands[part].slice(1), 'ro', docker));
+  return onlyReading(async () => orTemporary(own, server, partCommands()[part].slice(1), 'ro', docker));
 }
 
 /** Undefined if nothing can run there. @param command the arguments of `sh` */

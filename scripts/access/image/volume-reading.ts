@@ -44,31 +44,33 @@ sed 's/^/marked /' ${newestVersion}/upgrade/marked 2>/dev/null
 ! test -e ${newestVersion}/upgrade/ready || echo ready
 ! test -e ${newestVersion}/main || echo new`;
 
-/** Those that begin with `sh` also run in a temporary container. */
-export const partCommands = {
-  records: ['sh', '-c', records, 'sh', recordsDirectory],
-  version: ['sh', '-c', '! test -e "$1" || cat "$1"', 'sh', versionFile],
-  dataVersion: ['sh', '-c', dataVersion],
-  protection: ['sh', '-c', '! test -e "$1" || echo protected', 'sh', protectionMarker],
-  secrets: secretsCommand(false),
-  backupSettings: ['pgraft-node', 'secret', 'backup'],
-  tls: ['pgraft-node', 'secret', 'tls'],
-  access: ['pgraft-node', 'access', 'show'],
-  secretsAndVerifiers: secretsCommand(true),
-} satisfies Record<string, readonly string[]>;
+/** Those that begin with `sh` also run in a temporary container. @param verifiersWait as for secretsCommand() */
+export function partCommands(verifiersWait = 0) {
+  return {
+    records: ['sh', '-c', records, 'sh', recordsDirectory],
+    version: ['sh', '-c', '! test -e "$1" || cat "$1"', 'sh', versionFile],
+    dataVersion: ['sh', '-c', dataVersion],
+    protection: ['sh', '-c', '! test -e "$1" || echo protected', 'sh', protectionMarker],
+    backupSettings: ['pgraft-node', 'secret', 'backup'],
+    tls: ['pgraft-node', 'secret', 'tls'],
+    access: ['pgraft-node', 'access', 'show'],
+    secrets: secretsCommand(verifiersWait),
+  } satisfies Record<string, readonly string[]>;
+}
 
-export type Part = keyof typeof partCommands;
+export type Part = keyof ReturnType<typeof partCommands>;
 
-export const together: readonly Part[] = (Object.keys(partCommands) as Part[]).filter((part) => part !== 'secrets');
+export const together = Object.keys(partCommands()) as readonly Part[];
 
-/** As runIn() of that part's command. */
+/** As runIn() of that part's command. `withVerifiers` is for the secrets, and takes 5 s if PostgreSQL hangs. */
 export async function readPart(
   docker: Docker,
   container: string,
   part: Part,
-  options: Pick<RunOptions, 'deadline' | 'end'>,
+  { withVerifiers = false, ...options }: Pick<RunOptions, 'deadline' | 'end'> & { readonly withVerifiers?: boolean },
 ): Promise<ImageAnswer> {
-  const alone = async () => runIn(docker, container, { words: partCommands[part], onlyReads: true }, options);
+  const words = partCommands(withVerifiers ? 5 : 0)[part];
+  const alone = async () => runIn(docker, container, { words, onlyReads: true }, options);
   if (!isShared()) return alone();
   // a signal of its own, because Node warns of many listeners on one
   const end = AbortSignal.any(options.end === undefined ? [] : [options.end]);
@@ -78,8 +80,8 @@ export async function readPart(
   const ended = once(end, 'abort').then(() => givenUp);
   const whole = await Promise.race([shared('servers', container, ask, ({ ok }) => ok), ended]);
   if (!whole.ok) return answerOf({ ...whole, stdout: '' });
-  const own = partOf(whole.stdout, part === 'secrets' ? 'secretsAndVerifiers' : part);
-  return part === 'secretsAndVerifiers' && /^roles $/m.test(own.stdout) ? alone() : answerOf(own);
+  const own = partOf(whole.stdout, part);
+  return withVerifiers && /^roles $/m.test(own.stdout) ? alone() : answerOf(own);
 }
 
 const givenUp: DockerOutcome = { ok: false, stdout: '', problem: 'it was not waited for', failure: 'unanswered' };
@@ -93,10 +95,9 @@ const loading = 'source "$(command -v pgraft-node)"; set +e; pgraft-node() (set 
 /** Prints the output, the status and the errors of each part. It needs no room on a disk. */
 const wholeScript = [
   loading,
-  // a PostgreSQL that hangs must not make the files miss their callers' deadlines
-  'export VERIFIERS_WAIT=0.5',
   ...together.map((part) => {
-    const command = partCommands[part].map(singleQuoted).join(' ');
+    // a PostgreSQL that hangs must not make the files miss their callers' deadlines
+    const command = partCommands(0.5)[part].map(singleQuoted).join(' ');
     const ending = `printf '${separator}%s${separator}%s${separator}' $? "$part_errors"`;
     return `{ part_errors=$(${command} </dev/null 2>&1 >&3); } 3>&1; ${ending}`;
   }),

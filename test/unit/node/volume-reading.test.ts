@@ -52,7 +52,8 @@ function dockerOf(arriving = (output: string) => output): Docker {
 }
 
 async function readAll(docker = dockerOf()) {
-  const read = together.map(async (part) => [part, await readPart(docker, 'server', part, { deadline })] as const);
+  const options = { deadline, withVerifiers: true };
+  const read = together.map(async (part) => [part, await readPart(docker, 'server', part, options)] as const);
   return Object.fromEntries(await Promise.all(read));
 }
 
@@ -73,7 +74,7 @@ it('gives all parts by one command, also those after one that fails', async () =
     backupSettings: { ok: false, code: 'no-backups', problem: 'pgraft-node: this node has no backup settings' },
     tls: { ok: true },
     access: { ok: true },
-    secretsAndVerifiers: { ok: true, stdout: expect.stringMatching(/^raft\.key [^]*^roles \w/m) as unknown },
+    secrets: { ok: true, stdout: expect.stringMatching(/^raft\.key [^]*^roles \w/m) as unknown },
   });
 });
 

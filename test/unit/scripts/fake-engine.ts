@@ -122,7 +122,7 @@ function wholeReading(world: FakeWorld, server: FakeServer, script: string): str
   const separator = /printf '([^%]+)%s/.exec(script)?.[1] ?? '';
   const answer = (part: Part) => {
     try {
-      return [execute(world, server, partCommands[part], ''), '0', ''];
+      return [execute(world, server, partCommands()[part], ''), '0', ''];
     } catch (error) {
       if (error instanceof Failure) return ['', '1', `pgraft-node: ${error.message}`];
       throw error;

@@ -41,7 +41,7 @@ describe("a server's volume", () => {
     });
     succeeds(node.configure({ application_password: ` a'$\\ `, second_raft_key: b, formation_token: 'token' }));
     change(node);
-    const [program = '', ...args] = secretsCommand(false, join(node.root, volume));
+    const [program = '', ...args] = secretsCommand(0, join(node.root, volume));
     return parseHeld('one', execFileSync(program, args, { encoding: 'utf8' }));
   }
 

@@ -44,7 +44,7 @@ describe('the reading of a volume in a pass', () => {
     await withOneReading(async () => {
       expect(await readPart(docker, 'it', 'records', { deadline })).toMatchObject({ ok: true });
       expect(hasAnswered()).toBe(false);
-      const { stdout } = await readPart(docker, 'it', 'secretsAndVerifiers', { deadline });
+      const { stdout } = await readPart(docker, 'it', 'secrets', { deadline, withVerifiers: true });
       expect(parseHeld('it', stdout).verifiers).toEqual({ app: 'its' });
     });
   }, 15_000);
