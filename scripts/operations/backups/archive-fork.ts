@@ -1,21 +1,13 @@
 /** Names a fork of the archives before a restore has to refuse it. It needs no archive's key. Read-only. */
-import type { Docker } from '../../access/docker.js';
 import { isRefusal } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Archive } from '../../state/archives.js';
 import { archivesBeside, endsOf, type LineArchive } from '../../state/lineage.js';
-import { listBeside, type StoreContent } from './store-files.js';
+import { listBeside, type Asking, type StoreContent } from './store-files.js';
 
 /** The beginning of the warning, and of the refusal. */
 export function forkText(prefix: string): string {
   return `the archives of cluster ${prefix} fork, so it is not known which has the data to go on with`;
-}
-
-interface Asking {
-  /** A running server, which reads the store. */
-  readonly container: string;
-  readonly docker: Docker;
-  readonly deadline: number;
 }
 
 /** For a cluster that writes to `inUse`. A store that fails is a warning too. */

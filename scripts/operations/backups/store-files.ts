@@ -80,15 +80,18 @@ export async function readDemotion(
   return (await runInServer(container, storeScripts.demotion(archive.name), options, docker)).trim() || undefined;
 }
 
+export interface Asking {
+  /** A running server, which reads the store. */
+  readonly container: string;
+  readonly docker: Docker;
+  readonly deadline: number;
+}
+
 /** Has a running server read the store of `archive`. @throws UserError */
 export async function listBeside(
   archive: Archive,
   prefix: string,
-  {
-    container,
-    docker,
-    deadline: limit,
-  }: { readonly container: string; readonly docker: Docker; readonly deadline: number },
+  { container, docker, deadline: limit }: Asking,
 ): Promise<StoreContent> {
   const options = { input: storeLines(archive).join('\n'), deadline: limit };
   return parseListing((await runInServer(container, storeScripts.listInServer(prefix), options, docker)).split('\n'));
