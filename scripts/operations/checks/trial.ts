@@ -77,10 +77,7 @@ export async function hasNewBucket({ prefix, nodes, machines, backup }: HookClus
  * Sends the reloadable settings early to servers that refuse logins, because their current settings may be the cause.
  * The other servers get them after the rolling update, since the settings may need the new image.
  */
-export async function repairLogins(
-  { prefix, reloadable }: HookCluster,
-  { docker, report }: Pick<Tools, 'docker' | 'report'>,
-): Promise<void> {
+export async function repairLogins({ prefix, reloadable }: HookCluster, { docker, report }: Tools): Promise<void> {
   const { containers } = await docker.objects(prefix);
   const running = containers.filter(({ status }) => status === 'running');
   await Promise.all(
