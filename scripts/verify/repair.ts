@@ -1,7 +1,7 @@
 /** Says how to repair what a verification found. Nothing is done by itself: the majority can be the wrong side. Pure. */
 import { commandName } from '../../base/commands.mjs';
 import type { Finding, Gap, Verification } from '../access/verification.js';
-import { singleQuoted } from '../lib/single-quoted.js';
+import { shellWord } from '../lib/single-quoted.js';
 
 /** The line with the command that replaces a server's data. */
 function reinit(server: string): string {
@@ -100,12 +100,6 @@ function damageLines(damaged: readonly string[], { primary, sound, differing }: 
 /** @param server empty for the primary */
 function psql(server: string, database: string, statement: string): string {
   return commandName('psql', ...[server, '-- -d', shellWord(database), '-c', shellWord(statement)].filter(Boolean));
-}
-
-/** Names come from the database's users, and the operator pastes these lines into a shell. */
-function shellWord(text: string): string {
-  if (/^\w+$/.test(text)) return text;
-  return /["$`\\!]/.test(text) ? singleQuoted(text) : `"${text}"`;
 }
 
 function serversOf(findings: readonly Pick<Finding, 'server'>[]): string[] {

@@ -78,6 +78,12 @@ describe('what builds up', () => {
         `npm run psql -- -- -d app -c "rollback prepared 'a'"`,
     ],
     [
+      'a prepared transaction whose names a shell would run',
+      { prepared: [{ gid: '$(id)', database: 'a;b', since: since('01:04:06') }] },
+      "the prepared transaction '$(id)' is 2h old: it keeps its locks and holds vacuum back; commit it, or " +
+        String.raw`npm run psql -- -- -d "a;b" -c 'rollback prepared '\''$(id)'\'''`,
+    ],
+    [
       'an old transaction',
       { transaction: { pid: 7, user: 'app', state: 'idle in transaction', since: since('02:04:06') } },
       'session 7 (app, idle in transaction) has had a transaction open for 1h, which holds vacuum back',
