@@ -1,24 +1,29 @@
 /** A remote state with a lock, for a user's app: Terraform's HTTP backend on the loopback. */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import type { Command } from '../hosts/rig/namespaces.js';
 import { eventually } from './eventually.js';
 import type { OwnApp } from './own-app.js';
 
 export interface StateBackend {
   /** Declares the backend in the app's main file. */
   readonly code: string;
+  readonly port: number;
+  /** As `code`, for a state of that name. */
+  codeOf(name: string): string;
   stop(): void;
 }
 
 /** The variables of the login that can only read the state. */
 export const reviewerLogin = { TF_HTTP_USERNAME: 'review', TF_HTTP_PASSWORD: 'reads' };
-const deployerLogin = { TF_HTTP_USERNAME: 'deploy', TF_HTTP_PASSWORD: 'writes' };
+export const deployerLogin = { TF_HTTP_USERNAME: 'deploy', TF_HTTP_PASSWORD: 'writes' };
 
-/** Also gives the app's commands the login that writes. */
-export async function startBackend(app: OwnApp): Promise<StateBackend> {
+/** Also gives the app's commands the login that writes. @param enter puts a command into the network of those commands */
+export async function startBackend(app: OwnApp, enter = (command: Command) => command): Promise<StateBackend> {
   const port = await app.takePorts();
   const logins = [reviewerLogin, deployerLogin].map((login) => Object.values(login).join(':'));
-  const server = spawn('node', ['--import', 'tsx', 'test/hosts/state-server.ts', '127.0.0.1', `${port}`, ...logins], {
+  const [program, ...args] = enter(['node', '--import', 'tsx', 'test/hosts/state-server.ts']);
+  const server = spawn(program, [...args, '127.0.0.1', `${port}`, ...logins], {
     cwd: join(import.meta.dirname, '..', '..'),
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -30,8 +35,11 @@ export async function startBackend(app: OwnApp): Promise<StateBackend> {
     throw error;
   }
   Object.assign(app.env, deployerLogin);
-  const address = `http://127.0.0.1:${port}/shop`;
-  const lock = `${address}/lock`;
-  const config = { address, lockAddress: lock, lockMethod: 'POST', unlockAddress: lock, unlockMethod: 'DELETE' };
-  return { code: `new cdktf.HttpBackend(stack, ${JSON.stringify(config)});`, stop };
+  const codeOf = (name: string) => {
+    const address = `http://127.0.0.1:${port}/${name}`;
+    const lock = `${address}/lock`;
+    const config = { address, lockAddress: lock, lockMethod: 'POST', unlockAddress: lock, unlockMethod: 'DELETE' };
+    return `new cdktf.HttpBackend(stack, ${JSON.stringify(config)});`;
+  };
+  return { code: codeOf('shop'), port, codeOf, stop };
 }

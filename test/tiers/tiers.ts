@@ -113,6 +113,8 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'interrupted-deploys': { long: ['faults/interruption/campaign'] },
   'interrupted-operations': { long: inside('faults/interruption', 'at-once operations docker-operations') },
   'dead-runner': { long: ['cluster/dead-runner', 'faults/mixed-pause'] },
+  'cancelled-jobs': { long: ['cluster/cancelled'] },
+  'cancelled-on-hosts': { long: ['hosts/cancelled'] },
   'docker-away': { long: ['faults/interruption/docker'] },
   'killed-deploys': { long: ['faults/kills'] },
   damage: { long: inside('faults', 'damage standby') },

@@ -1,0 +1,3 @@
+import { testLife } from './lives.js';
+
+testLife(2);
