@@ -114,12 +114,13 @@ describe('unmanagedObstacles', () => {
     expect(unmanagedObstacles([])).toEqual([]);
   });
 
-  it('advise adopt only for a standalone cluster', () => {
+  it('advise adopt in a stack of the user only if no state has the cluster', () => {
     const unmanaged = [object('volume', 'pgraft-primary-data')];
     expect(unmanagedObstacles(unmanaged)[0]).toContain('npm run adopt');
     const [inStack] = unmanagedObstacles(unmanaged, { ownStack: true });
     expect(inStack).toContain('this stack was renamed');
-    expect(inStack).not.toMatch(/adopt|PGRAFT_PREFIX/);
+    expect(inStack).toMatch(/If no state has the cluster, .* adopt/);
+    expect(inStack).not.toContain('PGRAFT_PREFIX');
   });
 
   it('name labelled objects that are not in the state, their likely origin, and how to remove them', () => {
