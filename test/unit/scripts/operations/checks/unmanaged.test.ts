@@ -1,0 +1,359 @@
+/** All that acts on the proof that an object is the state's own, with one pretended world for them. */
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { programVersion } from '../../../../../base/version.mjs';
+import { hookCluster } from '../../../../../cluster/container-definition.js';
+import { declarationHash } from '../../../../../cluster/declaration.js';
+import type { HookCluster } from '../../../../../cluster/hook-input.js';
+import { parseSettings } from '../../../../../cluster/settings/sources.js';
+import { containerName, volumeName } from '../../../../../cluster/topology.js';
+import type { Docker } from '../../../../../scripts/access/docker.js';
+import { UserError } from '../../../../../scripts/lib/errors.js';
+import { findGap } from '../../../../../scripts/operations/adoption/take-in.js';
+import { reviewUnmanaged } from '../../../../../scripts/operations/checks/unmanaged-review.js';
+import { findUnmanagedIn, type Managed } from '../../../../../scripts/operations/checks/unmanaged.js';
+import { removeUnmanagedServer, sweepOwnStack } from '../../../../../scripts/operations/deploy/sweep-own-stack.js';
+import type { Attributes, ResourceChange, TerraformPlan } from '../../../../../scripts/plan/terraform-plan.js';
+import { clusterOn, dockerOver, prefix, threeMachines } from '../../fake-machines.js';
+import { container, dockerAnswering } from '../../fakes.js';
+
+interface Thing {
+  readonly kind: 'container' | 'network' | 'volume';
+  readonly name: string;
+  readonly id: string;
+  readonly node?: number;
+  readonly machine?: number;
+  readonly label?: string;
+  readonly status?: string;
+  /** Names of networks and volumes. */
+  readonly uses?: readonly string[];
+}
+
+const world = vi.hoisted(() => ({
+  docker: undefined as unknown,
+  things: [] as Thing[],
+  /** Undefined without a majority. */
+  records: undefined as Record<string, unknown> | undefined,
+  members: [] as number[],
+  managed: undefined as Managed | Error | undefined,
+  /** Why a server cannot be spared. */
+  objection: undefined as Error | undefined,
+  done: [] as string[],
+}));
+
+vi.mock('../../../../../scripts/access/docker.js', async (original) => {
+  const real = await original<typeof import('../../../../../scripts/access/docker.js')>();
+  return { ...real, openDocker: (engines?: Docker) => (engines ? real.openDocker(engines) : world.docker) };
+});
+vi.mock('../../../../../scripts/access/server-records.js', async (original) => {
+  const real = await original<typeof import('../../../../../scripts/access/server-records.js')>();
+  const readServerRecords = async () =>
+    world.records === undefined
+      ? Promise.reject(new real.RecordsUnansweredError('no majority'))
+      : Promise.resolve({ get: ({ name }: { name: string }) => world.records?.[name] });
+  return { ...real, readServerRecords };
+});
+vi.mock('../../../../../scripts/access/open.js', () => ({
+  withLive: async () => Promise.resolve({ members: world.members.map((id) => ({ id })) }),
+}));
+vi.mock('../../../../../scripts/operations/checks/marker-check.js', () => ({
+  pullManaged: async () =>
+    world.managed instanceof Error ? Promise.reject(world.managed) : Promise.resolve(world.managed),
+}));
+vi.mock('../../../../../scripts/operations/deploy/await-replacement.js', () => ({
+  async awaitReplacement({ containerId }: { containerId: string }) {
+    world.done.push(`await ${containerId}`);
+    return world.objection ? Promise.reject(world.objection) : Promise.resolve();
+  },
+}));
+vi.mock('../../../../../scripts/operations/backups/make-backup.js', () => ({
+  archiveBeforeTeardown: async () => Promise.resolve(world.done.push('archive')),
+}));
+
+const local: HookCluster = { ...hookCluster(parseSettings({ context: { prefix } }), 'image'), ownStack: true };
+const onHosts: HookCluster = { ...clusterOn(threeMachines), ownStack: true };
+const network: Thing = { kind: 'network', name: local.network, id: 'net' };
+const data = (node: number): Thing => ({
+  kind: 'volume',
+  name: volumeName(prefix, node),
+  id: volumeName(prefix, node),
+});
+const server = (node: number, more: Partial<Thing> = {}): Thing => ({
+  ...{ kind: 'container', name: containerName(prefix, node), id: `id-${node}`, node },
+  ...{ uses: [network.name, data(node).name], ...more },
+});
+const whole = [network, ...[1, 2, 3].flatMap((node) => [server(node), data(node)])];
+const allBut = (...ids: string[]) => whole.map(({ id }) => id).filter((id) => !ids.includes(id));
+const namesOf = (objects: readonly { name: string }[] = []) => objects.map(({ name }) => name);
+
+function answer(line: string, machine?: number): string {
+  const here = world.things.filter((one) => one.machine === machine);
+  if (line.startsWith('container inspect'))
+    return JSON.stringify(
+      here.map(({ id, uses = [] }) => ({
+        Id: id,
+        Config: { Image: 'image', Env: ['PATH=/bin', 'PGRAFT_NODE_ID=1'] },
+        Mounts: uses.filter((name) => name.endsWith('-data')).map((Name) => ({ Name })),
+        NetworkSettings: { Networks: uses.includes(network.name) ? { [network.name]: {} } : null },
+      })),
+    );
+  const kind = line.startsWith('ps ') ? 'container' : /^(\w+) ls /.exec(line)?.[1];
+  if (kind === undefined) world.done.push(line);
+  const rows = here.filter((one) => one.kind === kind);
+  return rows.map(({ name, id, label = prefix }) => `${name}\t${id}\t${label}\n`).join('');
+}
+
+function having(things: readonly Thing[]): Docker {
+  const engines = things.some(({ machine }) => machine !== undefined)
+    ? dockerOver(threeMachines, ({ id }, line) => answer(line, id))
+    : dockerAnswering((args) => answer(args.join(' ')));
+  const containers = things.flatMap(({ node, id, name, status = 'running' }) =>
+    node === undefined ? [] : container(node, { id, container: name, status, postgres: undefined }),
+  );
+  const docker = { ...engines, objects: async () => Promise.resolve({ containers, volumes: [], networks: [] }) };
+  Object.assign(world, { things, docker });
+  return docker;
+}
+
+/** Each machine with its network, server and volume. */
+const spread = [1, 2, 3].flatMap((machine) =>
+  [{ ...network, id: `net-${machine}` }, server(machine, { uses: [data(machine).name] }), data(machine)].map((one) => ({
+    ...one,
+    machine,
+  })),
+);
+const ofTwoMachines = spread.filter(({ machine }) => machine !== 3).map(({ id }) => id);
+
+/** A plan from a state that has `ids`. @param hooks what it has of each; all stay as they are */
+function planWith(ids: readonly string[], hooks: Readonly<Record<string, Attributes>>): TerraformPlan {
+  const kept = (address: string, before: Attributes): [string, ResourceChange] => [
+    address,
+    { address, action: 'none', before, after: before, unknown: {}, reason: undefined },
+  ];
+  const resources = new Map([
+    ...ids.map((id) => kept(`docker_object.${id}`, { id })),
+    ...Object.entries(hooks).map(([name, before]) => kept(`terraform_data.${name}`, before)),
+  ]);
+  return { resources, gone: new Set(), declared: new Map(), dependencies: new Map(), recorded: new Map(), outputs: {} };
+}
+
+const version = { triggers_replace: { version: programVersion(), declaration: declarationHash({ cluster: local }) } };
+const unfinished = { guard: {}, join: {}, marker: { id: 'ours' } };
+const finished = { ...unfinished, version };
+
+beforeEach(() => {
+  const records = { identity: { id: 'ours' }, declaration: { cluster: local } };
+  Object.assign(world, { records, members: [1, 2, 3], managed: undefined, objection: undefined, done: [] });
+  vi.spyOn(console, 'log').mockImplementation(() => undefined);
+});
+
+describe('findUnmanagedIn', () => {
+  const find = async (things: readonly Thing[], ids: readonly string[], marker?: string, cluster = local) => {
+    const { own, unproven, foreign } = await findUnmanagedIn(cluster, { ids, marker }, having(things));
+    return { own: namesOf(own), unproven: namesOf(unproven), foreign };
+  };
+  const second = server(2).name;
+
+  it('proves a container by the id of the network, also while no server answers', async () => {
+    world.records = undefined;
+    expect(await find(whole, allBut('id-2'))).toEqual({ own: [second], unproven: [] });
+  });
+
+  it('proves a container and the network by the marker', async () => {
+    expect(await find(whole, allBut('id-2', 'net'), 'ours')).toEqual({ own: [second, network.name], unproven: [] });
+  });
+
+  it('proves nothing by the names of volumes', async () => {
+    expect(await find(whole, allBut('id-2', 'net'))).toEqual({ own: [], unproven: [second, network.name] });
+  });
+
+  it.each<[string, typeof world.records, string | undefined, RegExp]>([
+    ['another marker', { identity: { id: 'theirs' } }, 'ours', /belong to another cluster/],
+    ['no marker', {}, 'ours', /not the id of the Terraform state/],
+    ['no majority', undefined, 'ours', /do not tell/],
+    ['a standalone declaration', { declaration: { cluster: {} } }, undefined, /is standalone/],
+  ])('takes servers with %s for foreign', async (_, records, marker, reason) => {
+    world.records = records;
+    const { own, foreign } = await find(whole, [], marker);
+    expect(own).toEqual([]);
+    expect(foreign).toMatch(reason);
+  });
+
+  it('lets another marker outweigh the network', async () => {
+    expect(await find(whole, allBut('id-2'), 'other')).toMatchObject({ own: [], unproven: [second] });
+  });
+
+  it('leaves the servers of a killed new beginning to adopt', async () => {
+    world.records = {};
+    const found = await find([server(2)], [], 'ours', { ...local, beginEmpty: 'today' });
+    expect(found).toEqual({ own: [], unproven: [second] });
+  });
+
+  it('does not prove a container that has only the label', async () => {
+    expect(await find([network, server(2, { uses: [] })], ['net'], 'ours')).toEqual({ own: [], unproven: [second] });
+  });
+
+  it('ignores a cluster whose prefix begins with its own', async () => {
+    const other = server(1, { name: `${prefix}-eu-primary`, label: `${prefix}-eu` });
+    expect(await find([network, other], ['net'], 'ours')).toEqual({ own: [], unproven: [] });
+  });
+
+  it.each<Thing>([
+    { kind: 'container', name: 'debugging', id: 'other', uses: [network.name] },
+    { kind: 'network', name: 'monitoring', id: 'other' },
+  ])('does not claim a labelled $kind of a name that no deploy makes', async (thing) => {
+    expect((await find([...whole, thing], allBut(), 'ours')).own).toEqual([]);
+  });
+
+  it('proves by the marker only what is on the machine of a member', async () => {
+    const third = [server(3).name, network.name, data(3).name];
+    expect(await find(spread, ofTwoMachines, 'ours', onHosts)).toEqual({ own: third, unproven: [] });
+    world.members = [1, 2];
+    expect(await find(spread, ofTwoMachines, 'ours', onHosts)).toEqual({ own: [], unproven: third });
+  });
+});
+
+describe('findGap', () => {
+  const grown = [...whole, server(4), data(4)];
+
+  it('finds none after a finished deploy, even beside a stopped server', async () => {
+    const docker = having(whole.map((one) => (one.node === 2 ? { ...one, status: 'exited' } : one)));
+    expect(await findGap(local, planWith(allBut(), finished), docker, false)).toEqual({});
+  });
+
+  it('finds none before a first deploy', async () => {
+    expect(await findGap(local, planWith([], {}), having([]), false)).toEqual({});
+  });
+
+  it('takes a proven container, with its declared variables only', async () => {
+    const { mending } = await findGap(local, planWith(allBut('id-2'), finished), having(whole), false);
+    expect(mending?.taken).toMatchObject([{ id: 'id-2', made: { environment: ['PGRAFT_NODE_ID=1'] } }]);
+  });
+
+  it('takes an undeclared volume only with its server', async () => {
+    const { mending } = await findGap(local, planWith(allBut(), finished), having([...grown, data(5)]), false);
+    expect(namesOf(mending?.taken)).toEqual(namesOf([server(4), data(4)]));
+    expect(await findGap(local, planWith(allBut(), finished), having([...whole, data(4)]), false)).toEqual({});
+  });
+
+  it('takes what is unproven only if the user vouches for it', async () => {
+    expect(await findGap(local, planWith([], {}), having(whole), false)).toEqual({ needsAdopt: true });
+    expect((await findGap(local, planWith([], {}), having(whole), true)).mending?.taken).toHaveLength(whole.length);
+  });
+
+  it('neither advises adopt for the cluster of another marker, nor takes it', async () => {
+    const plan = planWith([], { ...finished, marker: { id: 'other' } });
+    expect(await findGap(local, plan, having(whole), false)).toEqual({ needsAdopt: false });
+    await expect(findGap(local, plan, having(whole), true)).rejects.toThrow(/nothing was changed: .* another cluster/);
+  });
+
+  it('repeats the last hooks, and replaces a stopped server, if Version has not run', async () => {
+    const docker = having(whole.map((one) => (one.node === 2 ? { ...one, status: 'created' } : one)));
+    const { mending } = await findGap(local, planWith(allBut(), unfinished), docker, false);
+    expect(mending).toMatchObject({ taken: [], stopped: ['id-2'] });
+  });
+
+  it('repeats them if the servers have another declaration than the state', async () => {
+    world.records = { declaration: { cluster: { ...local, protectData: true } } };
+    expect((await findGap(local, planWith(allBut(), finished), having(whole), false)).mending?.taken).toEqual([]);
+  });
+
+  it('leaves a machine that is no member to adopt', async () => {
+    world.members = [1, 2];
+    expect(await findGap(onHosts, planWith(ofTwoMachines, finished), having(spread), false)).toEqual({
+      needsAdopt: true,
+    });
+  });
+
+  it('refuses hosts that lack a member', async () => {
+    world.members = [1, 2, 3, 4];
+    await expect(findGap(onHosts, planWith([], {}), having(spread), true)).rejects.toThrow('hosts lacks machine 4');
+  });
+});
+
+describe('removeUnmanagedServer', () => {
+  beforeEach(() => {
+    having(whole);
+    world.managed = { ids: allBut('id-2'), marker: 'ours' };
+  });
+
+  it('waits as a roll does, stops the server, and removes only its container', async () => {
+    expect(await removeUnmanagedServer(local, 2)).toBe(true);
+    expect(world.done).toEqual(['await id-2', `stop ${server(2).name}`, 'container rm --force id-2']);
+  });
+
+  it('leaves a server that cannot be spared', async () => {
+    world.objection = new UserError('the others are not healthy');
+    await expect(removeUnmanagedServer(local, 2)).rejects.toThrow('not healthy');
+    expect(world.done).toEqual(['await id-2']);
+  });
+
+  it.each([
+    [undefined, /was not touched: .* adopt/],
+    ['other', /was not touched: .* another cluster/],
+  ])('refuses without proof, with the marker %s', async (marker, message) => {
+    world.managed = { ids: [], marker };
+    await expect(removeUnmanagedServer(local, 2)).rejects.toThrow(message);
+    expect(world.done).toEqual([]);
+  });
+
+  it('does nothing for a managed server, an empty slot, a standalone cluster or a state without the cluster', async () => {
+    expect(await removeUnmanagedServer(local, 1)).toBe(false);
+    expect(await removeUnmanagedServer(local, 4)).toBe(false);
+    expect(await removeUnmanagedServer(hookCluster(parseSettings({ context: { prefix } }), 'image'), 2)).toBe(false);
+    world.managed = undefined;
+    expect(await removeUnmanagedServer(local, 2)).toBe(false);
+    expect(world.done).toEqual([]);
+  });
+});
+
+describe('sweepOwnStack', () => {
+  it("removes a proven server with its volume, and leaves the state's objects to Terraform", async () => {
+    world.managed = { ids: allBut(), marker: undefined };
+    await sweepOwnStack(local, having([...whole, server(4), data(4)]));
+    expect(world.done).toEqual(['container rm --force id-4', `volume rm ${data(4).name}`]);
+  });
+
+  it('archives before it removes a declared server', async () => {
+    world.managed = { ids: allBut('id-2'), marker: 'ours' };
+    await sweepOwnStack({ ...local, backup: parseSettings({ context: { backup: {} } }).backup }, having(whole));
+    expect(world.done).toEqual(['archive', 'container rm --force id-2']);
+  });
+
+  it.each<[string, typeof world.managed]>([
+    ['has no proof', { ids: [], marker: undefined }],
+    ['has another marker', { ids: ['net'], marker: 'other' }],
+    ['has nothing of the cluster', undefined],
+    ['cannot be read', new UserError('the backend does not answer')],
+  ])('removes nothing if the state %s', async (_, managed) => {
+    world.managed = managed;
+    await sweepOwnStack(local, having(whole));
+    expect(world.done).toEqual([]);
+  });
+});
+
+describe('reviewUnmanaged', () => {
+  type Said = Parameters<typeof reviewUnmanaged>[2];
+  const nodes = [1, 2].map((node) => ({ container: server(node).name, action: 'restored', causes: [] }));
+  const said = { changes: { nodes }, remarks: ['earlier'] } as unknown as Said;
+
+  beforeEach(() => {
+    having(whole);
+  });
+
+  it('says that a proven container is taken in, and does not call it gone', async () => {
+    expect(await reviewUnmanaged(local, planWith(allBut('id-2'), finished), said)).toEqual({
+      changes: { nodes: [nodes[0], { ...nodes[1], causes: [{ setting: 'the state lacks its container' }] }] },
+      remarks: ['earlier', expect.stringContaining(`The state lacks container ${server(2).name}, which`)],
+    });
+  });
+
+  it('refuses what is unproven and in the way, and names adopt', async () => {
+    const { refusals } = await reviewUnmanaged(local, planWith([], { guard: {} }), said);
+    expect(refusals).toEqual([expect.stringMatching(/nothing proves .* adopt/)]);
+  });
+
+  it('adds nothing to a whole state, or to what Guard says', async () => {
+    expect(await reviewUnmanaged(local, planWith(allBut(), finished), said)).toEqual({ changes: { nodes } });
+    expect(await reviewUnmanaged(local, planWith([], {}), said)).toEqual({});
+  });
+});
