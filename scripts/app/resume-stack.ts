@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commandName } from '../../base/commands.mjs';
 import { openDocker } from '../access/docker.js';
+import { writeIdentity } from '../access/identity.js';
 import { onlyReading, withOneReading } from '../lib/one-reading.js';
 import { mendState } from '../operations/adoption/mended-state.js';
 import { findGap } from '../operations/adoption/take-in.js';
@@ -23,7 +24,7 @@ export interface Resumption {
 }
 
 /**
- * It changes nothing in Docker.
+ * It changes no container and no data.
  *
  * @param json a plan of the stack
  * @param directory a private one, for a copy of the state
@@ -55,16 +56,18 @@ export async function resumeStack(
       await withMachines(prefix, commandName(command), async () => {
         await refuseNewerCluster(prefix, docker);
         const pulled = await runTerraform(['state', 'pull'], ofState);
-        const { mending } = await look();
+        const { mending, newIdentity } = await look();
         if (mending === undefined) return;
         const file = join(directory, 'mended.tfstate');
         writeFileSync(file, mendState(pulled, json, mending), { mode: 0o600 });
+        // in the other order, a kill in between would leave a state that the servers refuse
+        if (newIdentity !== undefined) await writeIdentity(prefix, newIdentity, docker);
         await runTerraform(['state', 'push', file], { ...ofState, locks: true });
         result.isMended = true;
         const { taken } = mending;
         console.log(
           taken.length === 0
-            ? `The last deploy of cluster ${prefix} has not ended, so its last steps are repeated.\n`
+            ? `The Terraform state of stack ${call.stack.name} lags behind cluster ${prefix}, so the last steps of a deploy are repeated.\n`
             : `Taken into the Terraform state of stack ${call.stack.name}: ${listed(taken)}.\n`,
         );
       });

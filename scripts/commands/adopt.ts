@@ -17,7 +17,7 @@ import { openDocker } from '../access/docker.js';
 
 export const command = openCommand('adopt')
   .description(
-    `Adopt a running cluster into this ${projectNoun}, or into a stack of your own app, when its Terraform state was lost, is old or is in another ${projectNoun}. Nothing in Docker is changed.`,
+    `Adopt a running cluster into this ${projectNoun}, or into a stack of your own app, when its Terraform state was lost, is old or is in another ${projectNoun}. No container and no data is changed.`,
   )
   .option('--stack <name>', 'the stack of your own app, if several have a cluster');
 

@@ -211,7 +211,7 @@ export function unmanagedObstacles(
   const advice = ownStack
     ? "state of this stack does not know that: it belongs to another stack, or this stack was renamed or has lost its state. Put the stack's " +
       'name or its backend back, or move the state along (the default is the file terraform.<stack>.tfstate). If no state has the ' +
-      `cluster, as after a first deploy that was killed, run ${commandName('adopt')}. Otherwise choose another prefix`
+      `cluster, as after a first deploy that was killed, run ${commandName('adopt', '--stack <stack>')}. Otherwise choose another prefix`
     : `state of this ${projectNoun} does not know that: it belongs to another ${projectNoun}, or that state was lost. Work in ` +
       `that ${projectNoun}, take the cluster over into this one with ${commandName('adopt')}, choose another prefix with PGRAFT_PREFIX`;
   return [

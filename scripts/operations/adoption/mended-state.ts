@@ -4,9 +4,10 @@ import type { HookName } from '../../../cluster/hooks.js';
 import { onMachine } from '../../../cluster/hosts.js';
 import { containerName } from '../../../cluster/topology.js';
 import type { Container } from '../../access/docker.js';
+import { UserError } from '../../lib/errors.js';
 import { field } from '../../plan/terraform-plan.js';
 import type { NamedObject } from '../../preflight/guards.js';
-import type { UnmanagedObject } from '../checks/unmanaged.js';
+import { isPartOf, type UnmanagedObject } from '../checks/unmanaged.js';
 import {
   emptyState,
   parsePlan,
@@ -25,13 +26,23 @@ export interface Mending {
   readonly taken: readonly UnmanagedObject[];
   /** The ids of the containers that the next deploy is to replace, whatever they are like. */
   readonly stopped: readonly string[];
+  /** The id of a marker, if the state lacks one. @default - the next deploy makes it */
+  readonly identity?: string | undefined;
 }
 
 /**
  * Terraform puts a hook into the state before it runs the script, and taints it only when that has failed. So after a
  * kill none of these is known to have ended. The hooks that follow Join have its id as a trigger.
  */
-const repeated: readonly HookName[] = ['join', 'pooler', 'exporter', 'protect', 'version'];
+const repeated: readonly HookName[] = [
+  'pooler-image',
+  'exporter-image',
+  'join',
+  'pooler',
+  'exporter',
+  'protect',
+  'version',
+];
 
 const stateSchema = z.looseObject({
   serial: z.int(),
@@ -52,10 +63,13 @@ type Stored = z.infer<typeof stateSchema>['resources'][number];
  * @param pulled what `terraform state pull` has printed
  * @param planJson a plan from that state
  * @returns the text for `terraform state push`
+ * @throws UserError when another run has changed the state since that plan
  */
 export function mendState(pulled: string, planJson: string, mending: Mending): string {
   const plan = parsePlan(planJson);
   const state = stateSchema.parse(pulled.trim() === '' ? emptyState(plan) : JSON.parse(pulled));
+  if (!isPlannedFrom(state.resources, plan))
+    throw new UserError('nothing was changed: another run has changed the Terraform state meanwhile; run this again');
   const added = [...objectEntries(plan, mending), ...hookEntries(plan, mending)];
   const replaced = added.map(addressOf);
   for (const { address, previous_address: previous } of plan.resource_changes)
@@ -64,6 +78,19 @@ export function mendState(pulled: string, planJson: string, mending: Mending): s
   const resources = [...kept, ...stateSchema.shape.resources.parse(added)].map((one) => withTaint(one, mending));
   // the backend refuses the push if another run has saved this serial, or a later one
   return JSON.stringify({ ...state, serial: state.serial + 1, resources });
+}
+
+/** Every deploy replaces or creates a hook. */
+function isPlannedFrom(resources: readonly Stored[], plan: Plan): boolean {
+  return managedIn(plan, 'terraform_data').every(({ address, previous_address: previous = address, change }) => {
+    const stored = resources.find((one) => isOfRoot(one) && addressOf(one) === previous);
+    return stored?.instances[0]?.attributes?.id === change.before?.['id'];
+  });
+}
+
+/** The declared resources of the root module, without data sources and those that have several instances. */
+function managedIn({ resource_changes: all }: Plan, type: string): Planned[] {
+  return all.filter((one) => one.type === type && one.address === addressOf(one) && one.change.after);
 }
 
 function isOfRoot({ module, mode }: Stored): boolean {
@@ -75,7 +102,9 @@ function addressOf({ type, name }: Pick<Stored, 'type' | 'name'>): string {
 }
 
 function withTaint(resource: Stored, { prefix, stopped }: Mending): Stored {
-  const isRepeated = repeated.some((hook) => addressOf(resource) === `terraform_data.${prefix}-${hook}`);
+  const isRepeated = repeated.some(
+    (hook) => addressOf(resource).replace(/\d$/, '') === `terraform_data.${prefix}-${hook}`,
+  );
   const instances = resource.instances.map((one) =>
     isRepeated || stopped.some((id) => id === one.attributes?.id) ? { ...one, status: 'tainted' } : one,
   );
@@ -83,13 +112,22 @@ function withTaint(resource: Stored, { prefix, stopped }: Mending): Stored {
 }
 
 function objectEntries(plan: Plan, mending: Mending): StateResource[] {
-  const wanted = plan.resource_changes.filter(({ type, change }) => type.startsWith('docker_') && change.after);
+  const wanted = ['container', 'volume', 'network'].flatMap((kind) => managedIn(plan, `docker_${kind}`));
   const declared = rebuildResources(plan, wanted, { objects: mending.taken, containers: mending.containers });
   return mending.taken.map((object) => {
     const entry = declared.find(({ instances: [{ attributes }] }) => attributes['id'] === object.id);
     if (entry === undefined) return undeclaredEntry(plan, object, mending);
     const [instance] = entry.instances;
-    const actual = object.made && { image: object.made.image, env: object.made.environment };
+    const unknown = wanted.find((one) => one.address === addressOf(entry))?.change.after_unknown;
+    // a plan without a refresh would replace a container that lacks them
+    const computed = Object.entries(object.made?.computed ?? {}).filter(
+      ([name]) => field({ input: unknown }, name) === true,
+    );
+    const actual = object.made && {
+      image: object.made.image,
+      env: object.made.environment,
+      ...Object.fromEntries(computed),
+    };
     return { ...entry, instances: [{ ...instance, attributes: { ...instance.attributes, ...actual } }] };
   });
 }
@@ -97,9 +135,7 @@ function objectEntries(plan: Plan, mending: Mending): StateResource[] {
 /** For what reverted code no longer declares. Terraform reads the rest from Docker, and then removes it in order. */
 function undeclaredEntry(plan: Plan, { kind, name, id, machine }: NamedObject, { prefix }: Mending): StateResource {
   const type = `docker_${kind}`;
-  const sibling = plan.resource_changes.find(
-    (one) => one.type === type && one.change.after && String(one.change.after['name']).startsWith(`${prefix}-`),
-  );
+  const sibling = managedIn(plan, type).find((one) => isPartOf(prefix, String(one.change.after?.['name'])));
   if (sibling === undefined) throw new Error(`the plan declares no ${kind} of cluster ${prefix}`);
   const key = plan.configuration.root_module.resources.find((one) => one.address === sibling.address);
   const alias = machine ? onMachine(`${prefix}-machine`, machine.id) : key?.provider_config_key?.split('.')[1];
@@ -130,14 +166,11 @@ function undeclaredEntry(plan: Plan, { kind, name, id, machine }: NamedObject, {
 
 /** Terraform runs a missing create hook by itself. It would skip a missing destroy hook, and Guard would refuse. */
 function hookEntries(plan: Plan, mending: Mending): StateResource[] {
-  const { prefix, objects, containers } = mending;
-  const wanted = plan.resource_changes.filter(
-    (one) =>
-      one.type === 'terraform_data' &&
-      field(one.change.after ?? undefined, 'prefix') === prefix &&
-      isLacking(one, mending),
+  const { prefix, objects, containers, identity } = mending;
+  const wanted = managedIn(plan, 'terraform_data').filter(
+    (one) => field(one.change.after ?? undefined, 'prefix') === prefix && isLacking(one, mending),
   );
-  return rebuildResources(plan, wanted, { objects, containers }).map((entry) => {
+  return rebuildResources(plan, wanted, { objects, containers, identity }).map((entry) => {
     const [, slot] = /-(?:leave|roll)(\d)$/.exec(entry.name.replace('pooler-roll', '')) ?? [];
     if (slot === undefined) return entry;
     // the code of an empty slot has no container that these could depend on
@@ -148,12 +181,16 @@ function hookEntries(plan: Plan, mending: Mending): StateResource[] {
   });
 }
 
-function isLacking({ change, action_reason: reason }: Planned, { containers, taken }: Mending): boolean {
+function isLacking({ change, action_reason: reason }: Planned, { containers, taken, identity }: Mending): boolean {
   const [before, after] = [change.before ?? undefined, change.after ?? undefined];
   const server = containers.find(({ container }) => container === field(after, 'container'));
   const isMissing = before === undefined || reason === 'replace_because_tainted';
   const isTaken = (pattern: RegExp) => taken.some(({ name }) => pattern.test(name));
-  switch (field(after, 'hook')) {
+  switch (field(after, 'hook') ?? field(after, 'part')) {
+    // a new marker would not be the servers' until Identity has run, and a kill before that would leave them refused
+    case 'marker':
+    case 'volumes':
+      return isMissing && identity !== undefined;
     case 'guard':
     case 'teardown':
     case 'veto':

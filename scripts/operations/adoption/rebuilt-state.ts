@@ -11,17 +11,15 @@ import * as z from 'zod';
 import { encodeCatalog } from '../../../cluster/catalog.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import { declarationHash, type Declaration } from '../../../cluster/declaration.js';
-import { portOf } from '../../../cluster/endpoints.js';
 import { hookAddress, hookNames, type HookName } from '../../../cluster/hooks.js';
 import { onMachine } from '../../../cluster/hosts.js';
 import { settingTriggers } from '../../../cluster/join-triggers.js';
-import { markerAddress } from '../../../cluster/marker.js';
 import { placementTriggers } from '../../../cluster/preferred-primary.js';
-import { variablesIn } from '../../../cluster/settings/traces.js';
 import { definitionLabel, maximumNodes, volumeName } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../preflight/guards.js';
 import type { Container } from '../../access/docker.js';
 import { referencesIn } from '../../plan/terraform-plan.js';
+import { deployedRaftAddress } from '../members/departure.js';
 
 const values = z.record(z.string(), z.unknown());
 const addressed = z.object({ address: z.string() });
@@ -41,7 +39,7 @@ const planSchema = z.object({
         provider_name: z.string(),
         previous_address: z.string().optional(),
         action_reason: z.string().optional(),
-        change: z.object({ before: values.nullish(), after: values.nullish() }),
+        change: z.object({ before: values.nullish(), after: values.nullish(), after_unknown: z.unknown().optional() }),
       }),
     )
     .default([]),
@@ -136,7 +134,6 @@ export function emptyState({ terraform_version }: Plan) {
 /** The entries for those of `wanted` that exist, or have run. */
 export function rebuildResources(plan: Plan, wanted: readonly Planned[], present: Present): StateResource[] {
   const ids = new Map(plan.resource_changes.map(({ address }) => [address, randomUUID() as string]));
-  if (present.identity !== undefined) ids.set(markerAddress('marker'), present.identity);
   const dependencies = dependenciesIn(plan);
   const versions = new Map(
     plan.planned_values.root_module.resources.map((resource) => [resource.address, resource.schema_version]),
@@ -191,7 +188,7 @@ function dockerObject(
     ({ kind, name, machine }) =>
       type === `docker_${kind}` &&
       name === after['name'] &&
-      (machine === undefined || alias === onMachine('machine', machine.id)),
+      (machine === undefined || alias?.endsWith(onMachine('machine', machine.id)) === true),
   );
   if (found === undefined) return undefined;
   const container = type === 'docker_container' ? containers.find(({ id }) => id === found.id) : undefined;
@@ -230,7 +227,10 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
   roll: (declared, present) => {
     const container = containerOf(declared, present);
     const { input, triggers } = ofContainer(container?.id ?? '');
-    const actual = container && { present: 'yes', raftAddress: actualRaftAddress(declared, container) };
+    const actual = container && {
+      present: 'yes',
+      raftAddress: deployedRaftAddress(String(declared['raftAddress'] ?? ''), container),
+    };
     return { input: { ...input, ...actual }, triggers };
   },
   check: (declared, present) => {
@@ -283,9 +283,9 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
   const after = change.after ?? {};
   const declared = after['input'] as Values;
   // the next deploy makes one, and gives its id to the servers
-  if (address === markerAddress('marker') && present.identity === undefined) return undefined;
+  if (declared['part'] === 'marker' && present.identity === undefined) return undefined;
   const name = hookNames.find((one) => one === declared['hook']);
-  const ofOther: Actual = address === markerAddress('volumes') ? { triggers: { kept: true } } : {};
+  const ofOther: Actual = declared['part'] === 'volumes' ? { triggers: { kept: true } } : {};
   const actual = name === undefined ? ofOther : rebuilds[name](declared, present, ids);
   if (actual === undefined) return undefined;
   const input = { ...declared, ...actual.input };
@@ -293,7 +293,7 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
   const triggers = Object.fromEntries(Object.entries(merged).filter(([, value]) => value !== undefined));
   const hasTriggers = Object.keys(triggers).length > 0;
   return {
-    id: ids.get(address),
+    id: declared['part'] === 'marker' ? present.identity : ids.get(address),
     input: dynamic(input),
     output: dynamic(input),
     triggers_replace: hasTriggers ? dynamic(triggers) : null,
@@ -302,14 +302,6 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
 
 function containerOf(declared: Values, { containers }: Present): Container | undefined {
   return containers.find(({ container }) => container === declared['container']);
-}
-
-/** Roll refuses another raftPort only if it knows the one in use. */
-function actualRaftAddress({ raftAddress }: Values, { environment = [] }: Container): unknown {
-  const port = portOf(variablesIn(environment).get('PGRAFT_LISTEN_ADDRESS') ?? '');
-  return typeof raftAddress === 'string' && port !== undefined
-    ? raftAddress.replace(/\d+$/, String(port))
-    : raftAddress;
 }
 
 function ofContainer(id: string): Actual {

@@ -1,21 +1,33 @@
 /** Decides what the state of a user's stack has to learn of a cluster before it is planned from. Read-only. */
+import { randomUUID } from 'node:crypto';
 import { programVersion } from '../../../base/version.mjs';
-import { declarationHash } from '../../../cluster/declaration.js';
+import { declarationHash, type Declaration } from '../../../cluster/declaration.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
 import { nodeName } from '../../../cluster/topology.js';
 import { containersOf, type ClusterObjects, type Docker } from '../../access/docker.js';
+import { identityRecord } from '../../access/identity.js';
 import { ifMajority, readServerRecords } from '../../access/server-records.js';
 import { UserError } from '../../lib/errors.js';
 import { field, type TerraformPlan } from '../../plan/terraform-plan.js';
-import { listObjects, type NamedObject } from '../../preflight/guards.js';
-import { findUnmanagedIn, inTheWay, managedIn, readMembers, type UnmanagedObject } from '../checks/unmanaged.js';
+import type { NamedObject } from '../../preflight/guards.js';
+import {
+  findUnmanagedIn,
+  inTheWay,
+  listParts,
+  managedIn,
+  networksIn,
+  readMembers,
+  type UnmanagedObject,
+} from '../checks/unmanaged.js';
 import { declarationRecord } from '../shared/declaration.js';
 import type { Mending } from './mended-state.js';
 
 export interface Gap {
   /** Undefined if the state can be planned from as it is, or must not be changed. */
   readonly mending?: Mending;
+  /** For the servers, before the state is mended. @default - they keep theirs */
+  readonly newIdentity?: string | undefined;
   /** A deploy is refused, and `adopt` would end that. @default false */
   readonly needsAdopt?: boolean;
 }
@@ -32,18 +44,27 @@ export async function findGap(
 ): Promise<Gap> {
   const { prefix } = cluster;
   const managed = managedIn(plan);
-  const { own, unproven, foreign } = await findUnmanagedIn(cluster, managed, docker);
+  const objects = await listParts(prefix, docker);
+  // without its network in the state, this may be the wrong engine
+  const isOwn = networksIn(managed, objects).length > 0;
+  // so that a stack can take back what another has adopted
+  const claimed = isVouchedFor && isOwn ? { ...managed, marker: undefined } : managed;
+  const { own, unproven, foreign } = await findUnmanagedIn(cluster, claimed, docker);
   if (foreign !== undefined && unproven.length > 0 && isVouchedFor)
     throw new UserError(`nothing was changed: ${foreign}`);
   const isGuarded = isDone(plan, 'guard');
   // Guard minds volumes too
-  if (!isVouchedFor && (isGuarded ? inTheWay(cluster, unproven) : unproven).length > 0)
-    return { needsAdopt: foreign === undefined };
-  const objects = (await listObjects(docker)).filter((one) => one.cluster === prefix);
+  const refused = isGuarded ? inTheWay(cluster, unproven) : unproven;
+  if (!isVouchedFor && refused.length > 0) return { needsAdopt: foreign === undefined };
   const taken = withoutBareVolumes(isVouchedFor ? [...own, ...unproven] : own, cluster, isGuarded);
-  // without its network in the state, this may be the wrong engine
-  const isOwn = objects.some(({ kind, id }) => kind === 'network' && managed.ids.includes(id));
-  if (taken.length === 0 && !(isOwn && (await wasInterrupted(prefix, plan, docker)))) return {};
+  if (!isOwn && taken.length + refused.length === 0) return {};
+  const records = await ifMajority(readServerRecords(prefix, docker));
+  const held = records?.get(identityRecord)?.id;
+  // with a new id, a state that was thought lost can no longer change or destroy the cluster
+  const identity = held && (managed.marker ?? (isOwn ? held : randomUUID()));
+  if (identity !== held && !isVouchedFor) return {};
+  const lacksSomething = taken.length + refused.length > 0 || identity !== held;
+  if (!lacksSomething && !wasInterrupted(plan, records?.get(declarationRecord))) return {};
   const found = await docker.objects(prefix);
   await expectDescribed(cluster, found);
   const stopped = stoppedAmong(objects, found);
@@ -54,8 +75,10 @@ export async function findGap(
       plan.resources.get(`docker_container.${nodeName(node)}`)?.action === 'replace' &&
       plan.resources.get(hookAddress('roll', node))?.before === undefined,
   );
-  const isDue = taken.length > 0 || isDone(plan, 'join') || lacksRoll || stopped.some(isLeftAlone);
-  return isDue ? { mending: { prefix, objects, containers: found.containers, taken, stopped } } : {};
+  const lacksMarker = identity !== undefined && managed.marker === undefined;
+  if (!(lacksSomething || lacksMarker || lacksRoll || isDone(plan, 'join') || stopped.some(isLeftAlone))) return {};
+  const mending = { prefix, objects, containers: found.containers, taken, stopped, identity };
+  return { mending, ...(identity !== held && { newIdentity: identity }) };
 }
 
 function isDone({ resources }: TerraformPlan, hook: 'guard' | 'join'): boolean {
@@ -74,12 +97,11 @@ function withoutBareVolumes(
 }
 
 /** Version is the first to leave the state and the last to enter it. But a kill may come before any state is saved. */
-async function wasInterrupted(prefix: string, { resources }: TerraformPlan, docker: Docker): Promise<boolean> {
+function wasInterrupted({ resources }: TerraformPlan, applied: Declaration | undefined): boolean {
   const { before, reason } = resources.get(hookAddress('version')) ?? {};
   if (before === undefined || reason === 'replace_because_tainted') return true;
   // another version may compute another hash
   if (field(before, 'version', 'triggers_replace') !== programVersion()) return false;
-  const applied = (await ifMajority(readServerRecords(prefix, docker)))?.get(declarationRecord);
   return applied !== undefined && declarationHash(applied) !== field(before, 'declaration', 'triggers_replace');
 }
 

@@ -105,6 +105,7 @@ export async function pullMarker(cluster: HookCluster): Promise<Marker | undefin
   return markerAmong(cluster, await pullForHook());
 }
 
+const storedObject = z.object({ id: z.string(), name: z.string() });
 const storedGuard = z.object({
   input: z.object({ value: z.object({ hook: z.literal('guard'), prefix: z.string() }) }),
 });
@@ -114,7 +115,10 @@ export async function pullManaged(cluster: HookCluster): Promise<Managed | undef
   const { prefix } = cluster;
   const resources = await pullForHook();
   if (!resources.some((one) => storedGuard.safeParse(one).data?.input.value.prefix === prefix)) return undefined;
-  return { ids: idsAmong(prefix, resources), marker: markerAmong(cluster, resources)?.id };
+  // not by label, which a container that was taken in may lack until Terraform has read it
+  const objects = resources.flatMap((one) => storedObject.safeParse(one).data ?? []);
+  const hasNetwork = objects.some(({ name }) => name === cluster.network);
+  return { ids: objects.map(({ id }) => id), marker: markerAmong(cluster, resources)?.id, hasNetwork };
 }
 
 async function pullForHook(): Promise<unknown[]> {
@@ -122,14 +126,6 @@ async function pullForHook(): Promise<unknown[]> {
   const fix = 'only the state tells whether the servers are its own; run this again when it can be read';
   return directory === undefined ? [] : pullResources(callingTerraform(), resolve(directory), fix);
 }
-
-/** A volume that was made by hand may lack the label, and a container that was taken in until Terraform reads it. */
-function idsAmong(prefix: string, resources: readonly unknown[]): string[] {
-  const named = resources.flatMap((one) => storedObject.safeParse(one).data ?? []);
-  return named.flatMap(({ id, name }) => (name.startsWith(`${prefix}-`) ? id : []));
-}
-
-const storedObject = z.object({ id: z.string(), name: z.string() });
 
 function markerAmong({ prefix, beginEmpty }: HookCluster, resources: readonly unknown[]): Marker | undefined {
   const parts = resources.flatMap((attributes) => storedPart.safeParse(attributes).data ?? []);

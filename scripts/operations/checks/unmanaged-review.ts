@@ -8,11 +8,11 @@ import type { TerraformPlan } from '../../plan/terraform-plan.js';
 import { listed } from '../../preflight/guards.js';
 import { findUnmanagedIn, inTheWay, managedIn, unprovenText } from './unmanaged.js';
 
-type Said = Pick<ReviewInput, 'changes' | 'refusals' | 'remarks' | 'marked'>;
+type Said = Pick<ReviewInput, 'changes' | 'refusals' | 'remarks' | 'warnings' | 'marked'>;
 
 /** @returns what takes the place of `said` */
 export async function reviewUnmanaged(cluster: HookCluster, plan: TerraformPlan, said: Said): Promise<Partial<Said>> {
-  const { changes, refusals = [], remarks, marked } = said;
+  const { changes, refusals = [], remarks, warnings = [], marked } = said;
   // Guard's obstacles and the marker's blockers have said it
   const isGuarded = plan.resources.get(hookAddress('guard'))?.action === 'none';
   if (!isGuarded || changes.loss !== undefined || marked?.kind === 'refused') return {};
@@ -25,9 +25,16 @@ export async function reviewUnmanaged(cluster: HookCluster, plan: TerraformPlan,
       : node,
   );
   const remark = `The state lacks ${listed(made)}, which a deploy of this stack has made. ${commandName('deploy')} takes that in, and then plans again.`;
+  const undeclared = made
+    .filter(({ kind }) => kind === 'container')
+    .filter((one) => inTheWay(cluster, [one]).length === 0);
+  const removal = `The code does not declare ${listed(undeclared)}, so the deploy then removes that, and a server's volume with it.`;
+  // a plan without changes shows no warnings
+  const [warned, remarked] = undeclared.length === 0 ? [[], []] : changes.any ? [[removal], []] : [[], [removal]];
   return {
+    ...(warned.length > 0 && { warnings: [...warnings, ...warned] }),
     changes: { ...changes, nodes },
     ...(blocking.length > 0 && { refusals: [...refusals, foreign ?? unprovenText(cluster.prefix, blocking)] }),
-    ...(made.length > 0 && { remarks: [...remarks, remark] }),
+    ...(made.length > 0 && { remarks: [...remarks, remark, ...remarked] }),
   };
 }

@@ -7,7 +7,7 @@ import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isActive, machineIdOf } from '../../../cluster/hosts.js';
 import { otherClusterText, unmarkedText } from '../../../cluster/marker.js';
-import { exportersOf, isDeclaredVariable, maximumNodes, volumeName } from '../../../cluster/topology.js';
+import { exportersOf, isDeclaredVariable, networkName } from '../../../cluster/topology.js';
 import type { Docker } from '../../access/docker.js';
 import { onTheirEngines } from '../../access/engines.js';
 import { identityRecord } from '../../access/identity.js';
@@ -25,6 +25,8 @@ export interface Managed {
   readonly ids: readonly string[];
   /** The marker's id. */
   readonly marker: string | undefined;
+  /** It has a network of the cluster, which may be gone or on another engine. */
+  readonly hasNetwork: boolean;
 }
 
 export interface UnmanagedObject extends NamedObject {
@@ -38,6 +40,8 @@ export interface Made {
   readonly environment: readonly string[];
   /** The names of its networks and volumes. */
   readonly uses: readonly string[];
+  /** What the provider reads back if it is not declared, by Terraform's names. */
+  readonly computed: Readonly<Record<string, readonly string[]>>;
 }
 
 export interface Unmanaged {
@@ -50,11 +54,7 @@ export interface Unmanaged {
 
 export async function findUnmanagedIn(cluster: HookCluster, managed: Managed, docker: Docker): Promise<Unmanaged> {
   const { prefix } = cluster;
-  const all = (await listObjects(docker)).filter(
-    // what a machine has of another machine's server is left from an earlier cluster
-    ({ cluster: label, name, machine }) =>
-      label === prefix && (machine === undefined || (machineIdOf(prefix, name) ?? machine.id) === machine.id),
-  );
+  const all = await listParts(prefix, docker);
   const missing = await withMade(
     all.filter(({ id }) => !managed.ids.includes(id)),
     docker,
@@ -66,15 +66,12 @@ export async function findUnmanagedIn(cluster: HookCluster, managed: Managed, do
   if (marker !== undefined && identity !== undefined && identity !== marker)
     return { own: [], unproven: missing, foreign: otherClusterText(cluster, identity, marker) };
 
-  const proven = new Set(
-    all.filter(({ kind, id }) => kind === 'network' && managed.ids.includes(id)).map(({ machine }) => machine?.id),
-  );
-  if (marker !== undefined && identity === marker && missing.some(({ machine }) => !proven.has(machine?.id)))
-    // the marker says nothing of a machine that is no member, such as one that was given up and has returned
-    for (const id of cluster.machines === undefined ? [undefined] : await readMembers(prefix)) proven.add(id);
-  const parts = [cluster.network, ...Array.from({ length: maximumNodes }, (_, index) => volumeName(prefix, index + 1))];
+  const proven = new Set(networksIn(managed, all).map(({ machine }) => machine?.id));
+  const isMarked = marker !== undefined && identity === marker;
+  if (isMarked && missing.some(({ machine }) => !proven.has(machine?.id)))
+    for (const id of await provenByMarker(cluster, managed)) proven.add(id);
   const own = missing.filter(
-    ({ machine, made }) => proven.has(machine?.id) && made?.uses.some((name) => parts.includes(name)) !== false,
+    ({ machine, made }) => proven.has(machine?.id) && made?.uses.some((name) => isPartOf(prefix, name)) !== false,
   );
   const unproven = missing.filter((one) => !own.includes(one));
   const applied = records?.get(declarationRecord);
@@ -86,15 +83,53 @@ export async function findUnmanagedIn(cluster: HookCluster, managed: Managed, do
     };
   // only a deploy that begins the cluster again makes servers that a state with a marker knows nothing of
   const beginsAgain = cluster.restoreFrom !== undefined || cluster.beginEmpty !== undefined;
-  if (marker === undefined || proven.size > 0 || (beginsAgain && records !== undefined)) return { own, unproven };
+  if (marker === undefined || isMarked || proven.size > 0 || (beginsAgain && records !== undefined))
+    return { own, unproven };
   const silent = `the servers of cluster ${prefix} here do not tell whether they are those of the Terraform state; see ${commandName('status')}`;
   return { own, unproven, foreign: records === undefined ? silent : unmarkedText(cluster, marker) };
+}
+
+/**
+ * A recovery carries the marker on, so a machine that was given up and has returned has it too.
+ *
+ * @returns the ids of machines, or undefined for the only engine
+ */
+async function provenByMarker(
+  { prefix, machines }: HookCluster,
+  { hasNetwork }: Managed,
+): Promise<(number | undefined)[]> {
+  if (machines !== undefined) return readMembers(prefix);
+  return hasNetwork ? [] : [undefined];
+}
+
+/** The objects with the cluster's label that a deploy can have made. An image of a server has the label too. */
+export async function listParts(prefix: string, docker: Docker): Promise<NamedObject[]> {
+  return (await listObjects(docker)).filter(
+    ({ cluster, name, machine }) =>
+      cluster === prefix &&
+      isPartOf(prefix, name) &&
+      // what a machine has of another machine's server is left from an earlier cluster
+      (machine === undefined || (machineIdOf(prefix, name) ?? machine.id) === machine.id),
+  );
+}
+
+/** Whether a deploy of cluster `prefix` gives a container, a network or a server's volume that name. */
+export function isPartOf(prefix: string, name: string): boolean {
+  const parts = /^(?:(?:primary|replica[1-8])(?:-data)?|(?:rw|ro|exporter)(?:-[1-9])?)$/;
+  return name === networkName(prefix) || (name.startsWith(`${prefix}-`) && parts.test(name.slice(prefix.length + 1)));
+}
+
+/** Those of `objects` that the state has by id. */
+export function networksIn({ ids }: Managed, objects: readonly NamedObject[]): NamedObject[] {
+  return objects.filter(({ kind, id }) => kind === 'network' && ids.includes(id));
 }
 
 /** @param plan of one cluster */
 export function managedIn(plan: TerraformPlan): Managed {
   const ids = [...plan.resources.values()].map(({ before }) => before?.['id']).filter((id) => typeof id === 'string');
-  return { ids, marker: markerIn(plan)?.id };
+  const network = 'docker_network.network';
+  const hasNetwork = plan.gone.has(network) || plan.resources.get(network)?.before !== undefined;
+  return { ids, marker: markerIn(plan)?.id, hasNetwork };
 }
 
 /** Those on whose names Terraform fails. It takes over an existing volume by itself. */
@@ -108,7 +143,7 @@ export function inTheWay<T extends NamedObject>(cluster: HookCluster, objects: r
 export function unprovenText(prefix: string, objects: readonly NamedObject[]): string {
   return (
     `the Terraform state lacks ${listed(objects)}, and nothing proves that this stack has made that. If it has, as in a ` +
-    `deploy that was killed, and no other stack has a cluster ${prefix}, run ${commandName('adopt')}; otherwise choose another prefix`
+    `deploy that was killed, and no other stack has a cluster ${prefix}, run ${commandName('adopt', '--stack <stack>')}; otherwise choose another prefix`
   );
 }
 
@@ -118,10 +153,12 @@ export async function readMembers(prefix: string): Promise<number[]> {
   return view?.members.map(({ id }) => id) ?? [];
 }
 
+const words = z.array(z.string()).nullish();
 const inspected = z.array(
   z.object({
     Id: z.string(),
-    Config: z.object({ Image: z.string(), Env: z.array(z.string()).nullish() }),
+    Config: z.object({ Image: z.string(), Env: words, Cmd: words, Entrypoint: words }),
+    HostConfig: z.object({ SecurityOpt: words }).optional(),
     Mounts: z.array(z.object({ Name: z.string().optional() })).nullish(),
     NetworkSettings: z.object({ Networks: z.record(z.string(), z.unknown()).nullish() }),
   }),
@@ -139,10 +176,14 @@ async function withMade(objects: readonly NamedObject[], docker: Docker): Promis
     if (object.kind !== 'container') return [object];
     const found = answers.flat().find(({ Id }) => Id === object.id);
     if (found === undefined) return [];
-    const { Config, Mounts, NetworkSettings } = found;
+    const { Config, HostConfig, Mounts, NetworkSettings } = found;
     const uses = [...Object.keys(NetworkSettings.Networks ?? {}), ...(Mounts ?? []).flatMap(({ Name }) => Name ?? [])];
-    return [
-      { ...object, made: { image: Config.Image, environment: (Config.Env ?? []).filter(isDeclaredVariable), uses } },
-    ];
+    const environment = (Config.Env ?? []).filter(isDeclaredVariable);
+    const computed = {
+      command: Config.Cmd ?? [],
+      entrypoint: Config.Entrypoint ?? [],
+      security_opts: HostConfig?.SecurityOpt ?? [],
+    };
+    return [{ ...object, made: { image: Config.Image, environment, uses, computed } }];
   });
 }

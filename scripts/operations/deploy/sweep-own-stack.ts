@@ -13,6 +13,7 @@ import type { NamedObject } from '../../preflight/guards.js';
 import { archiveBeforeTeardown } from '../backups/make-backup.js';
 import { pullManaged } from '../checks/marker-check.js';
 import { findUnmanagedIn, unprovenText } from '../checks/unmanaged.js';
+import { deployedRaftAddress } from '../members/departure.js';
 import { awaitReplacement } from './await-replacement.js';
 
 /**
@@ -36,10 +37,8 @@ export async function removeUnmanagedServer(cluster: HookCluster, node: number):
   if (leftover === undefined) return false;
   const { container, id: containerId } = server;
   console.log(`${container} was made by a deploy that was killed, and is made again; its data stays`);
-  await awaitReplacement(
-    { hook: 'roll', prefix, node, container, containerId, present: 'yes', raftAddress: '' },
-    cluster,
-  );
+  const raftAddress = deployedRaftAddress(cluster.nodes.find(({ id }) => id === node)?.raftAddress ?? '', server);
+  await awaitReplacement({ hook: 'roll', prefix, node, container, containerId, present: 'yes', raftAddress }, cluster);
   await docker.stop([container]);
   await remove(leftover, docker);
   return true;

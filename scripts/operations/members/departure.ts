@@ -3,6 +3,8 @@ import { firstPort, portOf } from '../../../cluster/endpoints.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { InputOf } from '../../../cluster/hooks.js';
 import { isOutOfReach } from '../../../cluster/roll-order.js';
+import { variablesIn } from '../../../cluster/settings/traces.js';
+import type { Container } from '../../access/docker.js';
 import type { ClusterView, NodeView } from '../../access/view.js';
 
 /** What is known when a server's hook runs. */
@@ -30,6 +32,12 @@ export function whyRollingIsDone(
   if (containerId === '') return `no server had the id ${node}`;
   if (!containerExists) return `${container} is gone already and is recreated`;
   return member ? undefined : `${container} is no member of the Raft group`;
+}
+
+/** `declared` with the port on which the server listens. Roll refuses another raftPort only if it knows that. */
+export function deployedRaftAddress(declared: string, { environment = [] }: Pick<Container, 'environment'>): string {
+  const port = portOf(variablesIn(environment).get('PGRAFT_LISTEN_ADDRESS') ?? '');
+  return port === undefined ? declared : declared.replace(/\d+$/, String(port));
 }
 
 /** Why the others could not reach this member at its newly declared Raft address; undefined when they can. */

@@ -49,7 +49,7 @@ function hook(name: string, input: object = {}, before?: object): Change {
   return {
     address: `terraform_data.pgraft-${name}`,
     after: { input: { ...common, ...input }, triggers_replace: null },
-    ...(before && { before: { input: { ...common, ...input, ...before } } }),
+    ...(before && { before: { id: 'stored', input: { ...common, ...input, ...before } } }),
   };
 }
 
@@ -145,6 +145,19 @@ describe('a state that is wholly lost', () => {
 describe('a state that lags behind a roll', () => {
   const roll = hook('roll1', { ...slot, raftAddress: 'pgraft-primary:7101' }, { containerId: 'old' });
   const resources = [stored(primary.address, 'old'), stored(roll.address)];
+
+  it('is left alone if another run has changed it since the plan', () => {
+    const newer = [stored(primary.address, 'old'), stored(roll.address, 'newer')];
+    expect(() => mend(newer, [primary, roll], server)).toThrow('another run has changed the Terraform state');
+  });
+
+  it("gets the servers' marker if it has none", () => {
+    const marker = { address: 'terraform_data.pgraft-marker', after: { input: { part: 'marker', prefix: 'pgraft' } } };
+    expect(mend([], [marker], { identity: 'theirs' }).at(marker.address)?.instances).toMatchObject([
+      { attributes: { id: 'theirs' } },
+    ]);
+    expect(mend([], [marker]).addresses).toEqual([]);
+  });
 
   it('gets the container as it is, so that a reverted edit replaces it', () => {
     const containers = [container(1, { image: 'actual', definition: 'actual' })];

@@ -148,7 +148,11 @@ beforeEach(() => {
 
 describe('findUnmanagedIn', () => {
   const find = async (things: readonly Thing[], ids: readonly string[], marker?: string, cluster = local) => {
-    const { own, unproven, foreign } = await findUnmanagedIn(cluster, { ids, marker }, having(things));
+    const { own, unproven, foreign } = await findUnmanagedIn(
+      cluster,
+      { ids, marker, hasNetwork: ids.includes('elsewhere') },
+      having(things),
+    );
     return { own: namesOf(own), unproven: namesOf(unproven), foreign };
   };
   const second = server(2).name;
@@ -160,6 +164,11 @@ describe('findUnmanagedIn', () => {
 
   it('proves a container and the network by the marker', async () => {
     expect(await find(whole, allBut('id-2', 'net'), 'ours')).toEqual({ own: [second, network.name], unproven: [] });
+  });
+
+  it('leaves an engine to adopt that has the marker, if the state has a network elsewhere, as after a recovery', async () => {
+    const ids = [...allBut('id-2', 'net'), 'elsewhere'];
+    expect(await find(whole, ids, 'ours')).toEqual({ own: [], unproven: [second, network.name] });
   });
 
   it('proves nothing by the names of volumes', async () => {
@@ -240,6 +249,25 @@ describe('findGap', () => {
     expect((await findGap(local, planWith([], {}), having(whole), true)).mending?.taken).toHaveLength(whole.length);
   });
 
+  it('gives the servers a new id when a lost state adopts them, and keeps it in a first deploy that is resumed', async () => {
+    const adopted = await findGap(local, planWith([], {}), having(whole), true);
+    expect(adopted.newIdentity).toMatch(/^[\da-f-]{36}$/);
+    expect(adopted.mending?.identity).toBe(adopted.newIdentity);
+    const resumed = await findGap(local, planWith(allBut(), { guard: {} }), having(whole), false);
+    expect([resumed.mending?.identity, resumed.newIdentity]).toEqual(['ours', undefined]);
+  });
+
+  it('takes back by adopt, and only so, what another stack has adopted', async () => {
+    const plan = planWith(allBut(), { ...finished, marker: { id: 'former' } });
+    expect(await findGap(local, plan, having(whole), false)).toEqual({});
+    expect((await findGap(local, plan, having(whole), true)).newIdentity).toBe('former');
+  });
+
+  it('gets adopt past Guard if only an undeclared volume is left, and leaves that volume', async () => {
+    world.records = {};
+    expect((await findGap(local, planWith([], {}), having([data(4)]), true)).mending?.taken).toEqual([]);
+  });
+
   it('neither advises adopt for the cluster of another marker, nor takes it', async () => {
     const plan = planWith([], { ...finished, marker: { id: 'other' } });
     expect(await findGap(local, plan, having(whole), false)).toEqual({ needsAdopt: false });
@@ -273,7 +301,7 @@ describe('findGap', () => {
 describe('removeUnmanagedServer', () => {
   beforeEach(() => {
     having(whole);
-    world.managed = { ids: allBut('id-2'), marker: 'ours' };
+    world.managed = { ids: allBut('id-2'), marker: 'ours', hasNetwork: false };
   });
 
   it('waits as a roll does, stops the server, and removes only its container', async () => {
@@ -291,7 +319,7 @@ describe('removeUnmanagedServer', () => {
     [undefined, /was not touched: .* adopt/],
     ['other', /was not touched: .* another cluster/],
   ])('refuses without proof, with the marker %s', async (marker, message) => {
-    world.managed = { ids: [], marker };
+    world.managed = { ids: [], marker, hasNetwork: false };
     await expect(removeUnmanagedServer(local, 2)).rejects.toThrow(message);
     expect(world.done).toEqual([]);
   });
@@ -308,20 +336,20 @@ describe('removeUnmanagedServer', () => {
 
 describe('sweepOwnStack', () => {
   it("removes a proven server with its volume, and leaves the state's objects to Terraform", async () => {
-    world.managed = { ids: allBut(), marker: undefined };
+    world.managed = { ids: allBut(), marker: undefined, hasNetwork: false };
     await sweepOwnStack(local, having([...whole, server(4), data(4)]));
     expect(world.done).toEqual(['container rm --force id-4', `volume rm ${data(4).name}`]);
   });
 
   it('archives before it removes a declared server', async () => {
-    world.managed = { ids: allBut('id-2'), marker: 'ours' };
+    world.managed = { ids: allBut('id-2'), marker: 'ours', hasNetwork: false };
     await sweepOwnStack({ ...local, backup: parseSettings({ context: { backup: {} } }).backup }, having(whole));
     expect(world.done).toEqual(['archive', 'container rm --force id-2']);
   });
 
   it.each<[string, typeof world.managed]>([
-    ['has no proof', { ids: [], marker: undefined }],
-    ['has another marker', { ids: ['net'], marker: 'other' }],
+    ['has no proof', { ids: [], marker: undefined, hasNetwork: false }],
+    ['has another marker', { ids: ['net'], marker: 'other', hasNetwork: false }],
     ['has nothing of the cluster', undefined],
     ['cannot be read', new UserError('the backend does not answer')],
   ])('removes nothing if the state %s', async (_, managed) => {
