@@ -205,7 +205,11 @@ describe('a state that lacks a growth which the code has reverted', () => {
   const [added, data] = ['docker_container.pgraft-replica1', 'docker_volume.pgraft-replica1_data'];
 
   it('has the server leave before its container and then its volume are deleted', () => {
-    const { at } = mend([], [primary, volume, ...hooks], grown);
+    const { at } = mend(
+      hooks.map(({ address }) => stored(address)),
+      [primary, volume, ...hooks],
+      grown,
+    );
     const [leave] = at('terraform_data.pgraft-leave2')?.instances ?? [];
     expect(leave?.attributes).toMatchObject({
       input: { value: { present: 'yes' } },
