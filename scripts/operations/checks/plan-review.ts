@@ -12,7 +12,7 @@ import { usualPrefix } from '../../../cluster/settings/load.js';
 import { SettingsError } from '../../../cluster/settings/checks.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { withLockOrFail } from '../../../base/lock.mjs';
-import { UserError } from '../../lib/errors.js';
+import { unlessRefusal, UserError } from '../../lib/errors.js';
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { refuseDuringDeploy } from '../../lib/operation.js';
 import { expectOwnStates, otherClusters } from '../../state/terraform-state.js';
@@ -39,6 +39,7 @@ import { clustersIn, type PlannedCluster } from '../../plan/clusters.js';
 import { declarationOf } from '../../plan/declaration.js';
 import { fromStateAlone } from '../../plan/limits.js';
 import { silentMachines } from '../../plan/machines.js';
+import { markerIn } from '../../plan/marker.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { passiveRole } from '../../plan/standby.js';
 import {
@@ -58,6 +59,7 @@ import { checkCatalog } from './catalog-checks.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
 import { expectSameEngine } from './same-engine.js';
 import { objectsAmong } from './stack-state.js';
+import { hasUnformedServers } from '../members/unformed.js';
 import { readSentSettings } from '../settings/sent-settings.js';
 import { whyUnreachable } from '../../access/engines.js';
 import { reviewUnmanaged } from './unmanaged-review.js';
@@ -146,14 +148,20 @@ async function reviewOf(
 ): Promise<Review> {
   const declaration = declarationOf(prefix, plan);
   const { cluster, shrinkBelowMajority = false } = declaration ?? {};
-  const situation = stateOnly ? unasked : await readSituation({ prefix });
+  const firstUnfinished = isFirstDeployUnfinished(prefix) || (!stateOnly && (await isUnformed(prefix, plan)));
+  const situation = stateOnly ? unasked : await readSituation({ prefix }, firstUnfinished);
   if (declaration?.isEngineUnknown === true && hasDocker(situation))
     await expectSameEngine(
       prefix,
       objectsAmong([...plan.resources.values()].map(({ before }) => before)),
       openDocker(),
     );
-  const found = await gather(prefix, situation, { plan, cluster, standalone: false, deleted: beside.removed });
+  const found = await gather(
+    prefix,
+    situation,
+    { plan, cluster, standalone: false, deleted: beside.removed },
+    firstUnfinished,
+  );
   const lacking = cluster && hasDocker(situation) ? await reviewUnmanaged(cluster, plan, found) : {};
   const destroys = declaration !== undefined && found.changes.declared.length === 0;
   const made = review({
@@ -171,6 +179,13 @@ async function reviewOf(
   return stateOnly ? fromStateAlone(made, found.changes.edits) : made;
 }
 
+/** A new runner has no record of a first deploy that has not ended. readSituation() reports an engine's silence. */
+async function isUnformed(prefix: string, plan: TerraformPlan): Promise<boolean> {
+  const isBegun = plan.resources.get(hookAddress('guard'))?.before !== undefined;
+  if (!isBegun || markerIn(plan) !== undefined || sentInState(plan) !== undefined) return false;
+  return (await hasUnformedServers(prefix, openDocker()).catch(unlessRefusal)) === true;
+}
+
 /** Runs `work` with the variables that the cluster's hooks have. An empty variable counts as unset. */
 export async function withHookVariables({ prefix, plan }: PlannedCluster, work: () => Promise<void>): Promise<void> {
   // the record has the machines of a cluster that the plan no longer declares
@@ -184,7 +199,12 @@ export async function withHookVariables({ prefix, plan }: PlannedCluster, work: 
   }
 }
 
-async function gather(prefix: string, situation: Situation, checked: Omit<Checked, 'changes' | 'withDocker'>) {
+async function gather(
+  prefix: string,
+  situation: Situation,
+  checked: Omit<Checked, 'changes' | 'withDocker'>,
+  firstUnfinished = isFirstDeployUnfinished(prefix),
+) {
   const { plan } = checked;
   const withDocker = hasDocker(situation);
   // a deleted line no longer tells its engine, so a cluster that is absent here may be held on another one
@@ -195,7 +215,7 @@ async function gather(prefix: string, situation: Situation, checked: Omit<Checke
   const changes = withRestarts(planned, restarts);
   const found = {
     prefix,
-    firstUnfinished: isFirstDeployUnfinished(prefix),
+    firstUnfinished,
     changes,
     situation,
     held,
@@ -237,13 +257,16 @@ function whyUnrefreshed(situation: Situation, isBlind: boolean): string | undefi
 }
 
 /** The running cluster, as far as it can be read. */
-async function readSituation(settings: Pick<ClusterSettings, 'prefix'>): Promise<Situation> {
+async function readSituation(
+  settings: Pick<ClusterSettings, 'prefix'>,
+  firstUnfinished = isFirstDeployUnfinished(settings.prefix),
+): Promise<Situation> {
   const load = loadOf({});
   try {
     return await withLive(settings, async (live) => {
       const look = async () => readCluster(live);
       // after an unfinished first deploy no leader is elected until the next deploy
-      const view = isFirstDeployUnfinished(settings.prefix) ? await look() : await waitForLeader(look, live.clock);
+      const view = firstUnfinished ? await look() : await waitForLeader(look, live.clock);
       if (view === undefined) return { kind: 'absent' };
       if (live.sql !== undefined) {
         const { containers } = await answeringObjects(settings.prefix, live.docker);

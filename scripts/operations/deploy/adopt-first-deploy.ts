@@ -12,7 +12,7 @@ import { deployedIds } from '../../state/terraform-state.js';
 import { findData } from '../backups/find-data.js';
 import { refuseOwnStack } from '../checks/stack-kind.js';
 import { withLocks } from '../entry/enter.js';
-import { startedAndUnformed } from './sweep.js';
+import { startedAndUnformed } from '../members/unformed.js';
 
 /**
  * The next deploy then makes the containers again, and keeps the volumes.

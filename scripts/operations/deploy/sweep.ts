@@ -2,11 +2,9 @@
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { findUnmanaged, type NamedObject } from '../../preflight/guards.js';
 import type { Docker } from '../../access/docker.js';
-import { askState } from '../../access/node-state.js';
 import { rowsOfAll } from '../../access/engines.js';
 import { afresh } from '../../lib/one-reading.js';
-
-const answerLimit = 5_000;
+import { startedAndUnformed } from '../members/unformed.js';
 
 /**
  * Removes the leftovers of an unfinished first deploy; does nothing once the cluster has formed. Call it only under
@@ -24,21 +22,6 @@ export async function sweepFirstDeploy(
   const started = await startedAndUnformed(unmanaged, docker);
   await remove('container', started, docker, { force: true });
   await removeLeftovers(unmanaged, kinds, docker);
-}
-
-/** The containers that answer; none if one shows a formed cluster, whose first deploy another checkout has finished. */
-export async function startedAndUnformed(unmanaged: readonly NamedObject[], docker: Docker): Promise<NamedObject[]> {
-  const containers = unmanaged.filter(({ kind }) => kind === 'container');
-  const asked = containers.map(async (container) => {
-    const answer = await askState(docker, container.name, answerLimit);
-    return answer.asked ? [{ container, ...answer.state }] : [];
-  });
-  const answers = (await Promise.all(asked)).flat();
-  // a server that was added later has data, and never had a token
-  const hasFormed = answers.some(
-    ({ formation, data }) => formation === 'consumed' || (formation === 'none' && data === 'present'),
-  );
-  return hasFormed ? [] : answers.map(({ container }) => container);
 }
 
 /**

@@ -86,7 +86,10 @@ export async function prepareReplacement(input: InputOf<'roll'>, tools: Departur
 async function whyDone(input: InputOf<'roll'>, { live, cluster }: DepartureTools): Promise<string | undefined> {
   if (isGivenUp(cluster.machines, input.node)) return `the machine of ${input.container} is given up`;
   const objects = await live.docker.objects(cluster.prefix);
-  const containerExists = objects.containers.some((one) => one.id === input.containerId);
+  const own = objects.containers.find((one) => one.id === input.containerId);
+  // a killed deploy leaves such a one, also before the cluster has secrets
+  if (own?.status === 'created') return `${input.container} was never started`;
+  const containerExists = own !== undefined;
   const view = await readCluster(live, { objects });
   return whyRollingIsDone(input, { containerExists, member: isMember(view, input.node, live.secrets?.formed) });
 }

@@ -172,6 +172,16 @@ describe('prepareReplacement', () => {
     expect(lock.current).toBeUndefined();
   });
 
+  it('has nothing to do for a container that was never started, and needs no secrets for that', async () => {
+    const group = new FakeGroup(3);
+    const found = await group.live.docker.objects('pgraft');
+    const containers = found.containers.map((one) => ({ ...one, status: 'created' }));
+    const docker = { ...group.live.docker, objects: async () => Promise.resolve({ ...found, containers }) };
+    const { lock, work } = rolling(group, 2, { live: { ...group.live, docker, sql: undefined } });
+    await work();
+    expect(lock.current).toBeUndefined();
+  });
+
   it('is refused where the others would not find the server any more', async () => {
     const group = new FakeGroup(3);
     const cluster = declared(3, {}, 'new');
