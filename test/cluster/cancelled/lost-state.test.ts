@@ -1,4 +1,4 @@
-/** A deploy takes in only what is provably its own. One server; the tests follow each other. */
+/** States that are lost, another stack's, or behind by a whole deploy. One server; the tests follow each other. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { adviceIn } from '../../support/cancelled/advice.js';
 import { localGround } from '../../support/cancelled/ground.js';
@@ -72,4 +72,35 @@ it('a deploy without its state names adopt, after which it keeps the server and 
     await pipeline.must('deploy');
     await pipeline.expectEmptyPlan();
     expect(await cluster()).toEqual(before);
+  }));
+
+it('a server that the state lacks and the code no longer declares leaves the group', async ({ task }) =>
+  pipeline.explaining(task.name, async () => {
+    const putBack = await pipeline.keepState();
+    pipeline.declare(2, props);
+    await pipeline.must('deploy');
+    await putBack();
+    pipeline.declare(1, props);
+    expect(await pipeline.must('deploy --allow-dangerous')).toMatch(/Taken into the Terraform state .*-replica1/);
+    expect(await sql('select count(*) from pgraft_get_nodes()')).toBe('1');
+    expect(await cluster()).toEqual(before);
+  }));
+
+it('plain cdktf replaces a server that the state lacks, and destroys one', async ({ task }) =>
+  pipeline.explaining(task.name, async () => {
+    const cdktf = async (action: string) => {
+      expect((await pipeline.job(`exec node_modules/.bin/cdktf ${action} --auto-approve`)).status, action).toBe(0);
+    };
+    const putBack = await pipeline.keepState();
+    pipeline.declare(1, { ...props, postgresSettings: { ...props.postgresSettings, max_connections: 150 } });
+    await pipeline.must('deploy');
+    await putBack();
+    await cdktf('deploy');
+    await pipeline.expectEmptyPlan();
+    expect(await sql("select n, current_setting('max_connections') from kept")).toBe('42|150');
+
+    await putBack();
+    await cdktf('destroy');
+    const isEmpty = (left: string[]) => left.length === 0;
+    await eventually('Docker to have nothing', async () => pipeline.engines.objects(), isEmpty, wide);
   }));

@@ -88,6 +88,14 @@ export class Pipeline {
     for (const path of ['', '/lock']) await this.#request('DELETE', path);
   }
 
+  /** @returns what puts the present state back, as if no job since had saved one */
+  async keepState(): Promise<() => Promise<void>> {
+    const text = await this.#request('GET', '');
+    return async () => {
+      await this.#request('POST', '', text);
+    };
+  }
+
   note(title: string, ...lines: string[]): void {
     this.#notes.push(`=== ${title}`, ...lines);
   }
@@ -120,10 +128,10 @@ export class Pipeline {
     await this.app.close();
   }
 
-  async #request(method: 'GET' | 'DELETE', path: string): Promise<string | undefined> {
+  async #request(method: 'GET' | 'POST' | 'DELETE', path: string, body?: string): Promise<string | undefined> {
     const authorization = `Basic ${btoa(Object.values(deployerLogin).join(':'))}`;
     const headers = { authorization, connection: 'close' };
-    const response = await fetch(`${this.states}/${this.stack}${path}`, { method, headers });
+    const response = await fetch(`${this.states}/${this.stack}${path}`, { method, headers, body: body ?? null });
     const text = await response.text();
     expect([200, 404], `${method} of the state`).toContain(response.status);
     return response.ok ? text : undefined;
