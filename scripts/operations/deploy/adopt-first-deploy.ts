@@ -44,6 +44,7 @@ async function isUnformed(settings: ClusterSettings, docker: Docker): Promise<bo
   if (objects.length === 0) return false;
   const servers = await startedAndUnformed(objects, docker);
   const volumes = objects.filter(({ kind }) => kind === 'volume');
-  if (volumes.every((volume) => servers.some(({ name }) => volume.name === `${name}-data`))) return true;
+  const isOfUnformed = (volume: { name: string }) => servers.some(({ name }) => volume.name === `${name}-data`);
+  if (servers.length > 0 && volumes.every(isOfUnformed)) return true;
   return (await findData(hookCluster(settings, imageTag(programDirectory, settings)), docker)) === undefined;
 }
