@@ -8,7 +8,7 @@ import { nodeName } from '../../../cluster/topology.js';
 import { containersOf, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { identityRecord } from '../../access/identity.js';
 import { ifMajority, readServerRecords } from '../../access/server-records.js';
-import { UserError } from '../../lib/errors.js';
+import { unlessRefusal, UserError } from '../../lib/errors.js';
 import { field, type TerraformPlan } from '../../plan/terraform-plan.js';
 import type { NamedObject } from '../../preflight/guards.js';
 import {
@@ -64,7 +64,8 @@ export async function findGap(
   const identity = held && (managed.marker ?? (isOwn ? held : randomUUID()));
   if (identity !== held && !isVouchedFor) return {};
   const lacksSomething = taken.length + refused.length > 0 || identity !== held;
-  if (!lacksSomething && !wasInterrupted(plan, records?.get(declarationRecord))) return {};
+  const isUnfinished = lacksSomething || wasInterrupted(plan, records?.get(declarationRecord));
+  if (!isUnfinished && !(isDone(plan, 'join') && (await lacksMember(cluster)))) return {};
   const found = await docker.objects(prefix);
   await expectDescribed(cluster, found);
   const stopped = stoppedAmong(objects, found);
@@ -103,6 +104,12 @@ function wasInterrupted({ resources }: TerraformPlan, applied: Declaration | und
   // another version may compute another hash
   if (field(before, 'version', 'triggers_replace') !== programVersion()) return false;
   return applied !== undefined && declarationHash(applied) !== field(before, 'declaration', 'triggers_replace');
+}
+
+/** As after a shrink that was killed before any state was saved, and then reverted. Only Join adds it again. */
+async function lacksMember({ prefix, nodes }: HookCluster): Promise<boolean> {
+  const members = (await readMembers(prefix).catch(unlessRefusal)) ?? [];
+  return members.length > 0 && nodes.some(({ id }) => !members.includes(id));
 }
 
 /** A kill can come between a container's creation and its start, or its stop and its removal. Join needs every server. */

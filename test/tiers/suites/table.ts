@@ -50,8 +50,8 @@ export const suites: readonly Suite[] = [
     name: 'pipeline',
     tests: [
       ...inside('cluster', 'adopt changes dead-runner first-steps identity interruption marker protection-own-app'),
-      ...inside('cluster', 'cancelled review steps'),
-      ...inside('hosts', 'cancelled from-ci'),
+      ...inside('cluster', 'cancelled/lost-state review steps'),
+      'hosts/from-ci',
     ],
   },
   {

@@ -285,6 +285,11 @@ describe('findGap', () => {
     expect((await findGap(local, planWith(allBut(), finished), having(whole), false)).mending?.taken).toEqual([]);
   });
 
+  it('repeats them if a declared server has left the group, of which the state knows nothing', async () => {
+    world.members = [1, 2];
+    expect((await findGap(local, planWith(allBut(), finished), having(whole), false)).mending?.taken).toEqual([]);
+  });
+
   it('leaves a machine that is no member to adopt', async () => {
     world.members = [1, 2];
     expect(await findGap(onHosts, planWith(ofTwoMachines, finished), having(spread), false)).toEqual({
