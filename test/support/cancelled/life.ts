@@ -63,6 +63,9 @@ export class Life {
         const job = await this.pipeline.job(line, cancel);
         await this.pipeline.noteWorld('after the cancel');
         const cancelled = expectCutShort(job);
+        // cdktf 0.21 exits with 0 after SIGTERM
+        if (after === 'nothing') expect(await this.pipeline.addresses(), 'what the destroy has left').not.toEqual([]);
+        else expect(job.status, 'the status of a cancelled job').not.toBe(0);
 
         const isJustFormed = before === 'nothing' && hasCome(['Join', 'Creation complete'], job.output);
         if (isJustFormed || this.#client !== undefined) {
@@ -169,6 +172,5 @@ export class Life {
 function expectCutShort({ cancelled, status, output }: Job): number {
   if (cancelled === undefined) throw new Error(`the job ended with status ${status} before its moment came`);
   expect(/(Apply|Destroy) complete!/.exec(output)?.[0], 'the end of a cancelled job').toBeUndefined();
-  expect(status, 'the status of a cancelled job').not.toBe(0);
   return cancelled;
 }
