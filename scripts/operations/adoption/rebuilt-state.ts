@@ -229,7 +229,7 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
     const { input, triggers } = ofContainer(container?.id ?? '');
     const actual = container && {
       present: 'yes',
-      raftAddress: deployedRaftAddress(String(declared['raftAddress'] ?? ''), container),
+      raftAddress: deployedRaftAddress(z.string().catch('').parse(declared['raftAddress']), container),
     };
     return { input: { ...input, ...actual }, triggers };
   },

@@ -1,5 +1,7 @@
 /** All that acts on the proof that an object is the state's own, with one pretended world for them. */
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import type * as dockerModule from '../../../../../scripts/access/docker.js';
+import type * as recordsModule from '../../../../../scripts/access/server-records.js';
 import { programVersion } from '../../../../../base/version.mjs';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { declarationHash } from '../../../../../cluster/declaration.js';
@@ -29,7 +31,7 @@ interface Thing {
 }
 
 const world = vi.hoisted(() => ({
-  docker: undefined as unknown,
+  docker: undefined as object | undefined,
   things: [] as Thing[],
   /** Undefined without a majority. */
   records: undefined as Record<string, unknown> | undefined,
@@ -41,11 +43,11 @@ const world = vi.hoisted(() => ({
 }));
 
 vi.mock('../../../../../scripts/access/docker.js', async (original) => {
-  const real = await original<typeof import('../../../../../scripts/access/docker.js')>();
+  const real = await original<typeof dockerModule>();
   return { ...real, openDocker: (engines?: Docker) => (engines ? real.openDocker(engines) : world.docker) };
 });
 vi.mock('../../../../../scripts/access/server-records.js', async (original) => {
-  const real = await original<typeof import('../../../../../scripts/access/server-records.js')>();
+  const real = await original<typeof recordsModule>();
   const readServerRecords = async () =>
     world.records === undefined
       ? Promise.reject(new real.RecordsUnansweredError('no majority'))
