@@ -17,7 +17,11 @@ export async function reviewUnmanaged(cluster: HookCluster, plan: TerraformPlan,
   const isGuarded = plan.resources.get(hookAddress('guard'))?.action === 'none';
   if (!isGuarded || changes.loss !== undefined || marked?.kind === 'refused') return {};
   const { own, unproven, foreign } = await findUnmanagedIn(cluster, managedIn(plan), openDocker());
-  const blocking = inTheWay(cluster, unproven);
+  // a plan that was made without a refresh may create nothing in its place
+  const created = [...plan.resources.values()].flatMap(({ action, after }) =>
+    action === 'create' ? [after?.['name']] : [],
+  );
+  const blocking = inTheWay(cluster, unproven).filter(({ name }) => created.includes(name));
   const made = own.filter(({ kind }) => kind !== 'volume');
   const nodes = changes.nodes.map((node) =>
     node.action === 'restored' && [...made, ...blocking].some(({ name }) => name === node.container)

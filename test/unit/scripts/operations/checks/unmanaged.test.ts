@@ -383,7 +383,19 @@ describe('reviewUnmanaged', () => {
   });
 
   it('refuses what is unproven and in the way, and names adopt', async () => {
-    const { refusals } = await reviewUnmanaged(local, planWith([], { guard: {} }), said);
+    const plan = planWith([], { guard: {} });
+    expect((await reviewUnmanaged(local, plan, said)).refusals).toBeUndefined();
+    const address = 'docker_container.replica1';
+    const created: ResourceChange = {
+      address,
+      action: 'create',
+      before: undefined,
+      after: { name: server(2).name },
+      unknown: {},
+      reason: undefined,
+    };
+    const resources = new Map([...plan.resources, [address, created]]);
+    const { refusals } = await reviewUnmanaged(local, { ...plan, resources }, said);
     expect(refusals).toEqual([expect.stringMatching(/nothing proves .* adopt/)]);
   });
 
