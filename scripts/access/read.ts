@@ -3,6 +3,7 @@ import { containerName, maximumNodes, networkName, nodeName, volumeName } from '
 import { UserError } from '../lib/errors.js';
 import { UnreachableError } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
+import { compiledWordings } from './image/released-wordings.js';
 import { askState, type NodeAnswer } from './node-state.js';
 import { shortDeadline } from './patience.js';
 import { noAnswer, readNode, type SqlAnswer } from './read-node.js';
@@ -72,6 +73,12 @@ export async function readExistingCluster(sources: Sources, reading: Reading = {
   return view;
 }
 
+/**
+ * Milliseconds. Only the entry point tells that a server without pgraft follows a source. Without that answer, a standby
+ * cluster on a busy machine would look like one that has lost its majority.
+ */
+const followerDeadline = 30_000;
+
 async function readServer(
   { prefix, docker, sql }: Sources,
   container: Container,
@@ -81,7 +88,9 @@ async function readServer(
   const running = container.status === 'running';
   const answer = await orWorker(await askSql());
   const silent = running && (!answer.postgres.accepting || !answer.raft.available) && askEntryPoint;
-  const entryPoint = silent ? await askState(docker, full, entryPointDeadline).catch(unlessMachine) : undefined;
+  const isFollower = !answer.raft.available && compiledWordings['not-loaded'].test(answer.raft.problem);
+  const deadline = isFollower ? Math.max(entryPointDeadline, followerDeadline) : entryPointDeadline;
+  const entryPoint = silent ? await askState(docker, full, deadline).catch(unlessMachine) : undefined;
   const { postgres, raft, members } = answer;
   const docked = dockerView(prefix, container);
   const node = { id, name, container: full, docker: docked, entryPoint, endpoint, postgres, raft };

@@ -155,8 +155,9 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
     if (postgres.busy === true) return undefined;
     if (entryPoint?.asked === true) {
       const { phase, message, data, configured } = entryPoint.state;
-      const isEmptied =
-        phase === 'waiting' && data === 'none' && configured === 'no' && view.members.some(({ id }) => id === node.id);
+      // a standby cluster has no members
+      const belongs = view.members.some(({ id }) => id === node.id) || standbyOf(view)?.role === 'following';
+      const isEmptied = phase === 'waiting' && data === 'none' && configured === 'no' && belongs;
       const remedy = isEmptied ? `; its volume is empty, and ${commandName('start')} has it copy the data again` : '';
       return (
         startingProblem(view, node) ?? `${phase}: ${message || postgres.problem}${copiedPhrase(view, node)}${remedy}`

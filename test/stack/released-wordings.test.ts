@@ -58,6 +58,7 @@ describe.each([
     // the fields of an error for the client end with %c
     ['outside-allow-from', 'images/pooler/relay/admission.c', /%cM(.+?)%c/],
     ['awaits-reports', 'images/server/pgraft/server/role_steps.h', /#define PGRAFT_REPORTS_MESSAGE\s+"(.+)"/],
+    ['not-loaded', 'images/server/pgraft/server/shared.c', /errmsg\("(pgraft is not.+?)"/],
   ] as const)('have the wording of %s', (code, file, message) => {
     const args = ['grep', '-h', '', ...revision, '--', file];
     const source = execFileSync('git', args, { cwd: join(import.meta.dirname, '../..'), encoding: 'utf8' });

@@ -29,6 +29,8 @@ export const compiledWordings = {
   'outside-allow-from': /is outside the cluster's allowFrom$/,
   /** The message of pgraft_get_cluster_status() (PGRAFT_REPORTS_MESSAGE). */
   'awaits-reports': /^replay waits for a query/,
+  /** The error of pgraft's functions in a server that has not loaded it (server/shared.c). */
+  'not-loaded': /^pgraft is not running in this server/,
 } as const;
 
 export function codeFor<Code extends string>(wordings: Record<Code, RegExp>, message: string): Code | undefined {

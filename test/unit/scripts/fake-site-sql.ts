@@ -76,7 +76,8 @@ function streamRows(primary: FakeServer): SqlRow[] {
 }
 
 function raftRow(server: FakeServer): SqlRow {
-  if (server.follower !== undefined) throw Object.assign(new Failure('pgraft is not loaded'), { code: '55000' });
+  if (server.follower !== undefined)
+    throw Object.assign(new Failure('pgraft is not running in this server'), { code: '55000' });
   const { primary } = server.site;
   const leads = primary === server;
   const term = primary?.term ?? server.term;
