@@ -29,6 +29,15 @@ export const postgresCommands = {
     onlyReads: true,
   },
   checkpoint: { words: [...asSuperuser, '--command', 'checkpoint'] },
+  run: (statement: string) => ({ words: [...withSession, ...asSuperuser, '--command', statement] }),
+  /** A base backup that goes nowhere. It prints each wrong checksum. @param rate in kB a second */
+  readAll: (application: string, rate?: number) => ({
+    words: [
+      ...['env', `PGAPPNAME=${application}`, 'PGOPTIONS=-c lc_messages=C', 'sh', '-c', '"$@" 2>&1', 'sh'],
+      ...['pg_basebackup', '--username=postgres', '--target=blackhole', '--wal-method=none', '--no-manifest'],
+      ...['--checkpoint=fast', ...(rate === undefined ? [] : [`--max-rate=${rate}`])],
+    ],
+  }),
   analyze: {
     words: [...withSession, 'vacuumdb', '--username=postgres', '--all', '--analyze-only', '--missing-stats-only'],
   },

@@ -7,12 +7,15 @@ import { UserError } from '../../lib/errors.js';
 import { positionOf } from '../../lib/lsn.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { WalPosition } from './demotion.js';
+import { endBlockingReaders } from './end-readers.js';
 import { runStep } from './node-steps.js';
 
 /** Milliseconds without progress. */
 const deadline = 120_000;
 /** Milliseconds for which fetched WAL is replayed before the archive is read again. */
 const pollInterval = 2_000;
+/** Milliseconds for which a replay may stand still before it is asked whether it waits for readers. */
+const readersPatience = 250;
 
 /** It serves no reads until it is restored again. */
 export class FaultyFollowerError extends UserError {}
@@ -42,6 +45,7 @@ export async function catchUp(container: string, goal: Goal, docker: Docker): Pr
   const { end, allowPartial = false, progress } = goal;
   let polled = -Infinity;
   let before: string | undefined;
+  let stand = { lsn: '', since: 0 };
   const probe = async () => {
     const isDue = systemClock.now() - polled >= pollInterval;
     // each poll would move the goal, unless that is given
@@ -57,6 +61,9 @@ export async function catchUp(container: string, goal: Goal, docker: Docker): Pr
         ? behind === undefined && lag !== undefined && problem === undefined
         : timeline === end.timeline && positionOf(lsn) >= positionOf(end.lsn);
     if (isThere || (isStuck && allowPartial)) return found({ timeline, lsn });
+    const isHeld = lsn === stand.lsn && systemClock.now() - stand.since >= readersPatience;
+    if (isHeld) await endBlockingReaders(container, docker);
+    if (isHeld || lsn !== stand.lsn) stand = { lsn, since: systemClock.now() };
     const seen = `${container} has replayed up to ${lsn}${problem === undefined ? '' : `: ${problem}`}`;
     return notYet(seen, { moving: lsn, hindrances: isStuck ? [{ key: lsn, cause: seen, patience: 20_000 }] : [] });
   };

@@ -12,6 +12,7 @@ import type { Report } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
 import { askFollower, catchUp, comparePositions, FaultyFollowerError } from './catch-up.js';
 import type { Asker, WalPosition } from './demotion.js';
+import { endBlockingReaders } from './end-readers.js';
 import { sendSource } from './followers.js';
 import { newGroupSecrets } from './form-group.js';
 import { inheritAuthority, inheritPasswords } from './inherit-secrets.js';
@@ -204,6 +205,8 @@ async function endDelay(servers: readonly Server[], { following, docker }: Targe
 }
 
 async function hold(container: string, docker: Docker) {
+  // a replay that waits for them does not pause
+  await endBlockingReaders(container, docker);
   const [lsn = '', at, isExact] = (await runStep(container, ['promotion', 'hold'], docker)).split('|');
   const { timeline = 0 } = await askFollower(container, 'status', docker);
   return { container, timeline, lsn, lastCommit: { at: Number(at) * 1000, isExact: isExact === 't' } };
