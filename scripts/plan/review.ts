@@ -7,6 +7,7 @@ import { warningsOf } from './warnings.js';
 import { changesVersion, type NodeChange } from './changes.js';
 import { blockersOf } from './blockers.js';
 import { dataOf, headline, type DataReview } from './summary.js';
+import { delayRemarks } from './delay.js';
 import { list } from './format.js';
 import { machinesSentence, silenceSentences, silentMachines } from './machines.js';
 import { markerRemarks } from './marker.js';
@@ -98,7 +99,12 @@ export function review(input: ReviewInput): Review {
       ...changes.tls.remarks,
       ...(stays === undefined
         ? []
-        : [...linkRemarks(input), ...preferenceRemarks(input, facts), ...standbyRemarks(input, facts)]),
+        : [
+            ...linkRemarks(input),
+            ...preferenceRemarks(input, facts),
+            ...standbyRemarks(input, facts),
+            ...delayRemarks(input, facts),
+          ]),
       ...(catalog?.remarks ?? []),
       ...(changes.any ? [] : [...silenceSentences(input), ...idleRemarks(facts)]),
       ...(input.restore?.acts === false ? ['restoreFrom does nothing, because the cluster has data.'] : []),

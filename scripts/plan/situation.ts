@@ -29,6 +29,12 @@ export type Situation =
 export type PlannedRestore =
   { readonly acts: true; readonly source: string; readonly warning?: string | undefined } | { readonly acts: false };
 
+export interface Retention {
+  readonly days: number;
+  /** Otherwise it is this cluster's own, or the default. */
+  readonly isKnown: boolean;
+}
+
 /** Everything that a review starts from. */
 export interface ReviewInput {
   readonly prefix: string;
@@ -44,6 +50,8 @@ export interface ReviewInput {
   readonly preferred?: readonly number[] | undefined;
   /** As declared. @default - it is not set */
   readonly standbyOf?: StandbySettings | undefined;
+  /** For how many days the source of `standbyOf` keeps its backups. @default - there is no `standbyOf` */
+  readonly retention?: Retention | undefined;
   /** No machine was asked, on purpose. @default false */
   readonly stateOnly?: boolean;
   /** Why Terraform has trusted its state. @default - it has refreshed it, or the situation tells why not */

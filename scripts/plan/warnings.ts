@@ -9,6 +9,7 @@ import { findNode, type ClusterView } from '../access/view.js';
 import { keyWarnings } from './backups.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
+import { delayWarnings } from './delay.js';
 import { machineWarnings, silentMachines } from './machines.js';
 import { markerWarnings } from './marker.js';
 import { networkWarnings } from './network.js';
@@ -46,6 +47,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       ...needsPrimary(shrinkWarnings(changes.nodes, facts)),
       ...needsPrimary(lossWarnings(changes.nodes, facts)),
       ...addressWarnings(input),
+      ...delayWarnings(input, facts),
       ...(input.warnings ?? []),
       ...changes.opened,
       ...changes.tls.warnings,

@@ -42,6 +42,7 @@ import { silentMachines } from '../../plan/machines.js';
 import { markerIn } from '../../plan/marker.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { passiveRole } from '../../plan/standby.js';
+import { sourceRetention } from '../sites/source-retention.js';
 import {
   factsOf,
   withHolders,
@@ -222,6 +223,7 @@ async function gather(
     machines: checked.cluster?.machines,
     preferred: checked.cluster?.preferredPrimary === undefined ? undefined : preferredIds(checked.cluster),
     standbyOf: checked.cluster?.standbyOf,
+    retention: checked.cluster && sourceRetention(checked.cluster),
     ...findings,
   };
   const { catalog, unchecked } =

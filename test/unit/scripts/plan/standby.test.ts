@@ -9,9 +9,11 @@ import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
 import { backup, FakeWorld } from '../fake-world.js';
 import { deployed, plannedFrom, planOf, type World } from './worlds.js';
 
-async function ofStandby(after: World, before = deployed, more: Partial<ReviewInput> = {}): Promise<Review> {
+/** @param delay the seconds that the servers have */
+async function ofStandby(after: World, before = deployed, more: Partial<ReviewInput> = {}, delay = 0): Promise<Review> {
   const world = new FakeWorld();
   const site = world.addStandby('pgraft', world.addCluster('east', { backup }));
+  for (const { follower } of site.servers) Object.assign(follower ?? {}, { delay });
   const view = await world.command(site, async (live) => readCluster(live));
   if (view === undefined) throw new Error('the standby cluster is not found');
   return review({
@@ -66,5 +68,61 @@ describe('the review of a standby cluster', () => {
     const found = await ofStandby({ ...deployed, nodes: 5 }, deployed, { refusals: ['port 5436 is in use'] });
     expect(found).toMatchObject({ outcome: 'refused', cares: ['The deploy refuses: port 5436 is in use.'] });
     expect(found.verdict).toMatch(/is not touched\. As things stand, the deploy refuses it/);
+  });
+});
+
+describe('the review of a delay', () => {
+  const day = 86_400;
+  const edited = { ...deployed, nodes: 5 };
+  const ofDelay = async (from: number, delay: string | undefined, isKnown = true, after: World = edited) =>
+    ofStandby(after, deployed, { standbyOf: { cluster: 'east', delay }, retention: { days: 14, isKnown } }, from);
+
+  it.each([
+    [undefined, 'The delay of 1h is removed, so the servers replay all WAL that waits at once.'],
+    ['10min', 'The delay of 1h falls to 10m, so the servers replay the WAL that is older than that at once.'],
+  ])('names the replay when it becomes %s', async (delay, text) => {
+    expect(await ofDelay(3_600, delay)).toMatchObject({ level: 'careful', cares: [expect.stringContaining(text)] });
+  });
+
+  it.each(['60min', '13d'])('is Safe when 1h becomes %s', async (delay) => {
+    expect(await ofDelay(3_600, delay)).toMatchObject({ level: 'safe', cares: [] });
+  });
+
+  it.each([
+    [true, /^Cluster east keeps its backups for 14 days, so WAL can expire before the delay of 14d/],
+    [false, /^If cluster east keeps its backups for 14 days, as this one would, WAL can expire/],
+  ])('warns once of one that outlasts the backups (their retention is known: %s)', async (isKnown, text) => {
+    const { level, cares, remarks } = await ofDelay(0, '14d', isKnown);
+    expect({ level, cares }).toEqual({ level: 'careful', cares: [expect.stringMatching(text)] });
+    expect(remarks.join()).not.toContain('can expire');
+  });
+
+  it.each([
+    ['standbyOf', true],
+    ['subnet', false],
+  ])('says what a lower one would do, if only %s may have changed: %s', async (setting, says) => {
+    const planned = changesOf('pgraft', readPlan(planOf(deployed, edited)));
+    const changes = { ...planned, edits: { ...planned.edits, made: [], unrecorded: [{ setting }] } };
+    const situation = { kind: 'unknown', problem: 'no machine was asked', withoutDocker: true } as const;
+    const { remarks } = await ofStandby(edited, deployed, { changes, situation });
+    expect(remarks.join().includes('If this lowers or removes a delay')).toBe(says);
+  });
+
+  it('warns of it in the first deploy', async () => {
+    const first = {
+      changes: changesOf('pgraft', readPlan(planOf(undefined, deployed))),
+      situation: { kind: 'absent' },
+      standbyOf: { cluster: 'east', delay: '30d' },
+      retention: { days: 14, isKnown: true },
+    } as const;
+    expect((await ofStandby(deployed, deployed, first)).cares).toEqual([expect.stringContaining('can expire')]);
+  });
+
+  it.each([
+    ['safe', edited],
+    ['none', deployed],
+  ])('only remarks on one that is deployed, and stays %s', async (level, after) => {
+    const found = await ofDelay(30 * day, '30d', true, after);
+    expect([found.level, found.remarks.join()]).toEqual([level, expect.stringContaining('can expire')]);
   });
 });
