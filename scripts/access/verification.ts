@@ -51,7 +51,7 @@ export type Gap = z.infer<typeof gap>;
 export type Verification = z.infer<typeof verificationSchema>;
 export type Outcome = 'passed' | 'failed' | 'incomplete';
 
-export function outcomeOf({ findings, gaps }: Verification): Outcome {
+export function outcomeOf({ findings, gaps }: Pick<Verification, 'findings' | 'gaps'>): Outcome {
   if (findings.length > 0) return 'failed';
   return gaps.length > 0 ? 'incomplete' : 'passed';
 }

@@ -16,8 +16,10 @@ import { beginNewArchive } from '../operations/backups/new-archive.js';
 import { sendNewS3Keys } from '../operations/backups/new-s3-keys.js';
 import { rehearse } from '../operations/backups/rehearse.js';
 import { storePasswords } from '../operations/backups/stored-passwords.js';
+import { findStandby } from '../operations/sites/find-standby.js';
+import { sendFollowersS3Keys } from '../operations/sites/new-s3-keys.js';
 import { sizeText } from '../status/format.js';
-import { withLive } from '../access/open.js';
+import { withLive, type Live } from '../access/open.js';
 
 export const command = openCommand('backup')
   .description('Make a backup now, in addition to the scheduled ones.')
@@ -63,10 +65,12 @@ export async function run(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   const report = openReport();
   if (newS3Keys) {
-    await changeCluster('backup', commandName('backup', '--new-s3-keys'), async (live) => sendNewS3Keys(live, report), {
-      stoppable: false,
-    });
-    console.log('The servers use these S3 keys. You can revoke the former ones.');
+    const send = async (live: Live) => {
+      const standby = await findStandby(live);
+      await (standby === undefined ? sendNewS3Keys(live, report) : sendFollowersS3Keys(standby, live, report));
+    };
+    await changeCluster('backup --new-s3-keys', commandName('backup', '--new-s3-keys'), send, { stoppable: false });
+    console.log('The servers use these S3 keys. You can revoke the former ones, unless another site still uses them.');
     return 0;
   }
   if (newArchive) {

@@ -18,6 +18,7 @@ import { listArchive } from '../operations/backups/restore-data.js';
 import { buildServer, chooseArchive } from '../operations/backups/restore.js';
 import { openStores } from '../operations/backups/store-files.js';
 import { unsealArchives } from '../operations/backups/unseal-archives.js';
+import { findStandby } from '../operations/sites/find-standby.js';
 import { backupLines, momentText } from '../status/backup-lines.js';
 import { readBackups } from '../status/backups.js';
 import type { Backup, Backups } from '../access/view-details.js';
@@ -46,7 +47,9 @@ export async function run(): Promise<number> {
   return withLive({ prefix }, async (live) => {
     const fromPrimary = from === undefined ? await askPrimary(live) : undefined;
     const { backups, summary } =
-      fromPrimary ?? (await askStore(live, await withAppSettings(settings, ['backup', ...imageSettings])));
+      fromPrimary ??
+      (from === undefined ? await askSource(live) : undefined) ??
+      (await askStore(live, await withAppSettings(settings, ['backup', ...imageSettings])));
     if (json) {
       console.log(JSON.stringify(backups, undefined, 2));
       return 0;
@@ -81,6 +84,23 @@ async function askPrimary(live: Live) {
   if (known === undefined) return undefined;
   const backups = { ...known, ...(await readBackupsOf(live, primary.container)) };
   return { backups, summary: backupLines(view, backups), container: primary.container };
+}
+
+/** @returns undefined unless it is a standby cluster */
+async function askSource(live: Live) {
+  const standby = await findStandby(live);
+  if (standby === undefined) return undefined;
+  const { prefix, server } = standby.cluster;
+  const { source, archive } = standby.site.following;
+  const backups = await withCancellation(async ({ end }) => listArchive({ archive, prefix, server, end }));
+  const none = backups.made.length > 0 ? '' : `, which has no backups in ${storeText(archive, source)}`;
+  return {
+    backups,
+    summary: [
+      `Cluster ${prefix} follows archive ${archive.name} of cluster ${source}${none}.`,
+      `Its own backups begin with ${commandName('promote')}.`,
+    ],
+  };
 }
 
 async function askStore(live: Live, settings: ClusterSettings) {

@@ -9,14 +9,16 @@ import { openProgress } from '../lib/progress.js';
 import { progressReport } from '../lib/report.js';
 import { answeringObjects } from '../access/docker.js';
 import { withLive } from '../access/open.js';
-import { findRefusal } from '../operations/entry/enter.js';
+import { refusalOf } from '../operations/entry/command-modes.js';
+import { readModeIfKnown } from '../operations/entry/enter.js';
 import { noClusterMessage } from '../status/show-status.js';
 import { defaultJobs, loadOf } from '../verify/load.js';
 import { AbandonedError } from '../verify/replay.js';
 import { outcomeOf, type Verification } from '../access/verification.js';
-import { detailLines } from '../verify/summary.js';
+import { detailLines, standbyLines, standbyVerdict } from '../verify/summary.js';
 import { verdictOf } from '../status/verification-lines.js';
 import { verifyCluster } from '../verify/verify-cluster.js';
+import { verifyStandby, type StandbyVerification } from '../verify/verify-standby.js';
 
 const statuses = { passed: 0, failed: 1, noCluster: 2, incomplete: 3 };
 
@@ -36,7 +38,7 @@ export const command = openCommand('verify')
   .addHelpText(
     'after',
     '\nIt reads all data on every server while clients keep writing, and discards nothing. See docs/reference/verify.md.\n' +
-      'A run that was stopped is resumed, from any checkout.\n' +
+      'A run that was stopped is resumed, from any checkout. In a standby cluster it checks only the pages.\n' +
       '\nExit status: 0 passed, 1 failed, 2 no cluster, 3 not all could be checked.',
   );
 
@@ -52,11 +54,13 @@ export async function run(): Promise<number> {
       return statuses.noCluster;
     }
     try {
-      const refusal = await findRefusal('verify', settings.prefix, live.docker, objects);
+      const reading = await readModeIfKnown(settings.prefix, live.docker, objects);
+      const refusal = refusalOf('verify', settings.prefix, reading);
       if (refusal !== undefined) throw new AbandonedError(refusal);
       const progress = openProgress(json ? process.stderr : process.stdout, process.stderr);
+      const verify = reading.mode === 'following' && !reading.isHalfway ? verifyStandby : verifyCluster;
       const verifying = withCancellation(async ({ end }) =>
-        verifyCluster(live, { report: progressReport(progress), end, load, fresh }),
+        verify(live, { report: progressReport(progress), end, load, fresh }),
       );
       return print(await verifying.finally(progress.end));
     } catch (error) {
@@ -67,14 +71,18 @@ export async function run(): Promise<number> {
   });
 }
 
-function print(result: Verification): number {
+function print(result: Verification | StandbyVerification): number {
   const { json = false } = command.opts<Options>();
   const outcome = outcomeOf(result);
   const again =
     outcome === 'failed'
       ? [`Then run ${commandName('verify')} again: the cluster counts as not healthy until it passes.`]
       : [];
-  const text = ['', ...detailLines(result), ...again, `Verification ${verdictOf(result)}`].join('\n');
+  const lines =
+    'primary' in result
+      ? [...detailLines(result), ...again, `Verification ${verdictOf(result)}`]
+      : [...standbyLines(result), `Verification ${standbyVerdict(result)}`];
+  const text = ['', ...lines].join('\n');
   console.log(json ? JSON.stringify({ outcome, ...result }, undefined, 2) : text);
   return statuses[outcome];
 }

@@ -2,6 +2,7 @@
 import { notYet, type Hindrance, type ProbeResult, type Outlook } from '../lib/wait.js';
 import { hopelessSentence, problemOf, votersOf } from './health.js';
 import { dockerFor } from './machine-advice.js';
+import { followFactsOf, onlyLags } from './standby.js';
 import type { ClusterView, NodeView } from '../access/view.js';
 
 const seconds = 1_000;
@@ -69,9 +70,11 @@ function kindOf({ container, docker, postgres, entryPoint }: NodeView, program: 
 }
 
 /** Values that change while the server copies data, catches up as an incomplete standby or replays its WAL. */
-function progressOf(view: ClusterView, { name, postgres, entryPoint }: NodeView): string[] {
-  const streams = view.nodes.flatMap((node) => (node.postgres.accepting ? node.postgres.streams : []));
-  const copies = view.nodes.flatMap((node) => (node.postgres.accepting ? (node.postgres.copies ?? []) : []));
+function progressOf(view: ClusterView, node: NodeView): string[] {
+  const { name, postgres, entryPoint } = node;
+  const facts = followFactsOf(node);
+  const streams = view.nodes.flatMap((one) => (one.postgres.accepting ? one.postgres.streams : []));
+  const copies = view.nodes.flatMap((one) => (one.postgres.accepting ? (one.postgres.copies ?? []) : []));
   const copied = copies.filter((copy) => copy.name === name).map(({ bytes }) => `${name} ${bytes}`);
   const completed = postgres.accepting && streams.some((stream) => stream.name === name && stream.incomplete === true);
   const recovers = entryPoint?.asked === true && entryPoint.state.reason === 'replaying';
@@ -81,5 +84,6 @@ function progressOf(view: ClusterView, { name, postgres, entryPoint }: NodeView)
     ...(written === undefined ? [] : [`${name} ${written}`]),
     ...(completed ? [`${name} ${postgres.replayedLsn}`] : []),
     ...(recovers ? [`${name} ${entryPoint.state.message}`] : []),
+    ...(facts !== undefined && onlyLags(facts) ? [`${name} ${facts.replayed ?? ''}`] : []),
   ];
 }

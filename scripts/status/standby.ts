@@ -89,6 +89,12 @@ function followProblem(facts: FollowFacts): string | undefined {
   return onlyLags(facts) ? `it lags by ${durationText(lag)}` : undefined;
 }
 
+/** For a server that may follow well, and yet does not answer a command's SQL. */
+export function whyNoLogin(problem: string): string {
+  const fix = `; if the source has a new password, ${commandName('follow')} takes it`;
+  return `it does not answer: ${problem}${problem.includes('password authentication failed') ? fix : ''}`;
+}
+
 export function durationText(seconds: number): string {
   return seconds === 0 ? '0s' : prettyMs(seconds * 1000);
 }

@@ -36,13 +36,13 @@ export function momentText(iso: string): string {
 const short = 600_000;
 
 /** Says when the checks were made, unless that was just before the end. */
-function periodText({ at, began = at, runs }: Verification): string {
+function periodText({ at, began = at, runs }: Pick<Verification, 'at' | 'began' | 'runs'>): string {
   if (runs === undefined && Date.parse(at) - Date.parse(began) <= short) return '';
   return `; each part was checked once${runs === undefined ? '' : `, in ${runs} runs`} since ${momentText(began)}`;
 }
 
 /** `passed: 3 servers hold the same, intact data (1.2 GiB)`. */
-export function verdictOf(result: Verification): string {
+export function verdictOf(result: Omit<Verification, 'primary' | 'term'>): string {
   const { findings, gaps, servers, bytes } = result;
   const named = (some: readonly { readonly server: string }[]) =>
     [...new Set(some.map(({ server }) => server))].join(', ');

@@ -20,7 +20,7 @@ export interface Subject {
 export class Damage extends Error {}
 
 export interface InspectionTools {
-  readonly replay: Replay;
+  readonly replay: Pick<Replay, 'mark' | 'reach' | 'awaitCommitsOf'>;
   /** Opens sessions as the superuser. */
   readonly open: (options: SessionOptions) => Sql;
   /** Aborted by Ctrl-C, or by an error that ends the run. */

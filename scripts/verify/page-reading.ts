@@ -54,6 +54,14 @@ export const statesSql = `
           offset 0) as pages
    group by number`;
 
+/** For a standby: the first block of each piece whose header no replay can have written. */
+export const impossibleSql = `
+  select number::int, min(first + block)::float8 as block
+    from ${pagesSql}
+   where case when ${uint16(header.upper)} = 0 then page <> decode(repeat('00', ${blockBytes}), 'hex')
+              else ${uint32('0')} * 4294967296.0 + ${uint32(String(header.lsnLow))} > pg_last_wal_replay_lsn() - '0/0' end
+   group by number order by number`;
+
 const statesSchema = z.array(z.object({ number: z.number(), marks: z.string(), hinted: z.array(z.number()) }));
 
 /** @returns a state for each of `pieces` */

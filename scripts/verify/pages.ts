@@ -23,7 +23,7 @@ export const wrongSql = (schema: string) => `
                   page <> decode(repeat('00', ${blockBytes}), 'hex'))
    group by number order by number`;
 
-interface WrongPage {
+export interface WrongPage {
   readonly server: Server;
   readonly piece: Piece;
   readonly block: number;
@@ -67,13 +67,13 @@ export async function checkPages(inspection: Inspection, position: Sweep): Promi
   );
 }
 
-async function expectChecksums(sql: Sql, server: Server): Promise<void> {
+export async function expectChecksums(sql: Sql, server: Server): Promise<void> {
   const [row] = await sql.query(server.endpoint, 'show data_checksums', { deadline: deadlineFor() });
   if (row?.['data_checksums'] !== 'on') throw new Error('its data has no page checksums');
 }
 
 /** One for each file of a server. */
-async function findingsOf(inspection: Inspection, sql: Sql, damaged: readonly WrongPage[]): Promise<Finding[]> {
+export async function findingsOf(inspection: Inspection, sql: Sql, damaged: readonly WrongPage[]): Promise<Finding[]> {
   const findings: Finding[] = [];
   for (const server of new Set(damaged.map((page) => page.server))) {
     const pages = damaged.filter((page) => page.server === server);

@@ -1,19 +1,40 @@
 /** The text of a verification's result. Pure. */
 import { commandName } from '../../base/commands.mjs';
 import { repairLines } from './repair.js';
-import { sentenceOf, type Verification } from '../access/verification.js';
+import { outcomeOf, sentenceOf, type Verification } from '../access/verification.js';
+import { sizeText } from '../status/format.js';
+import { verdictOf } from '../status/verification-lines.js';
+import type { StandbyVerification } from './verify-standby.js';
 
 /** Of each list; --json has all. */
 const mostLines = 20;
 
 /** What was found, what was not checked, and how to repair it. */
 export function detailLines(result: Verification): string[] {
-  const { findings, gaps, limits } = result;
+  return linesWith(result, () => repairLines(result));
+}
+
+/** As detailLines(), for a standby cluster. */
+export function standbyLines(result: StandbyVerification): string[] {
+  return linesWith(result, () => [
+    `If every server has the damage, run ${commandName('verify')} and then ${commandName('backup', '--full')} for the source first. Restore the servers from its backup:`,
+    `  ${commandName('follow', '--again')}`,
+  ]);
+}
+
+/** It does not say that the servers hold the same data. */
+export function standbyVerdict(result: StandbyVerification): string {
+  if (outcomeOf(result) !== 'passed') return verdictOf(result);
+  const { servers, bytes } = result;
+  return `passed: no page is damaged on ${servers.length === 1 ? 'the only server' : `${servers.length} servers`} (${sizeText(bytes)})`;
+}
+
+function linesWith({ findings, gaps, limits }: StandbyVerification, repair: () => string[]): string[] {
   return [
     ...listed('Found:', findings.map(sentenceOf)),
     ...listed('Could not be checked:', gaps.map(sentenceOf)),
     ...listed('Not covered:', limits),
-    ...(findings.length === 0 ? [] : ['To repair it (nothing was changed or discarded):', ...repairLines(result)]),
+    ...(findings.length === 0 ? [] : ['To repair it (nothing was changed or discarded):', ...repair()]),
   ];
 }
 

@@ -117,7 +117,10 @@ async function inspect({ live, view, inspection, sql, keepLock }: Run, options: 
 }
 
 /** Fits the jobs to the servers' free connections. @returns the identity of each container's data */
-async function admitServers(inspection: Inspection, { load, report }: VerifyOptions): Promise<Record<string, string>> {
+export async function admitServers(
+  inspection: Inspection,
+  { load, report }: VerifyOptions,
+): Promise<Record<string, string>> {
   const facts = await factsOf(inspection);
   const free = Math.min(...[...facts.values()].map(({ freeConnections }) => freeConnections));
   const jobs = jobsWithin(free, load.jobs);

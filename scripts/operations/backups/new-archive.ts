@@ -51,17 +51,23 @@ export async function readBackupServers(
   replaced: 'archive' | 'keys',
 ): Promise<{ containers: string[]; backup: BackupSettings }> {
   const { prefix, docker } = live;
-  const { nodes } = await readExistingCluster(live, { askEntryPoint: false });
-  const down = nodes.filter((node) => node.docker.status !== 'running').map(({ container }) => container);
-  if (down.length > 0)
-    throw new UserError(
-      `${down.join(', ')} ${nodes.some(({ unreachable }) => unreachable) ? 'cannot be reached' : 'is not running'}, and would keep the old ${replaced}; ${commandName('status')} tells how to start it`,
-    );
+  const containers = await expectAllRunning(live, replaced);
   const primary = await backupServer(live);
   // the command cannot read the props of a construct
   const sent = await readSentSettings(primary, docker);
   if (sent === undefined) throw new UserError(`${primary} did not tell its backup settings; run this again`);
   const { backup } = sent;
   if (backup === undefined) throw new UserError(`cluster ${prefix} has no backups; set backup, then deploy`);
-  return { containers: nodes.map(({ container }) => container), backup };
+  return { containers, backup };
+}
+
+/** @param replaced what a server that is down would keep @returns the servers @throws UserError */
+export async function expectAllRunning(live: Live, replaced: 'archive' | 'keys'): Promise<string[]> {
+  const { nodes } = await readExistingCluster(live, { askEntryPoint: false });
+  const down = nodes.filter((node) => node.docker.status !== 'running').map(({ container }) => container);
+  if (down.length > 0)
+    throw new UserError(
+      `${down.join(', ')} ${nodes.some(({ unreachable }) => unreachable) ? 'cannot be reached' : 'is not running'}, and would keep the old ${replaced}; ${commandName('status')} tells how to start it`,
+    );
+  return nodes.map(({ container }) => container);
 }

@@ -10,15 +10,21 @@ import { changeArchives } from './archive-record.js';
 import { backupLines, tryNewS3Keys } from './backup-settings.js';
 import { readBackupServers, sendArchive } from './new-archive.js';
 
-/** Can be repeated. @throws UserError when the keys are not set, a server is down, or the store refuses them */
-export async function sendNewS3Keys(live: Live, report: Report): Promise<void> {
-  const { prefix, docker } = live;
+/** Those of the environment. @throws UserError */
+export function expectNewS3Keys(): { key: string; secret: string } {
   const environment = projectEnvironment(projectDirectory);
   const missing = ['PGRAFT_S3_KEY', 'PGRAFT_S3_SECRET'].filter((name) => !environment[name]);
   if (missing.length > 0)
     throw new UserError(
       `--new-s3-keys needs ${missing.join(' and ')}; set the new keys in the environment or in .env, then run this again`,
     );
+  return { key: environment['PGRAFT_S3_KEY'] ?? '', secret: environment['PGRAFT_S3_SECRET'] ?? '' };
+}
+
+/** Can be repeated. @throws UserError when the keys are not set, a server is down, or the store refuses them */
+export async function sendNewS3Keys(live: Live, report: Report): Promise<void> {
+  const { prefix, docker } = live;
+  expectNewS3Keys();
   const { containers, backup } = await readBackupServers(live, 'keys');
   if (backup.s3 === undefined)
     throw new UserError(`the backups of cluster ${prefix} go to a volume, which has no keys; backup.s3 names a bucket`);

@@ -4,8 +4,8 @@ import type { Mode, ModeReading } from '../../access/mode.js';
 import { creatingCommand } from '../../lib/own-stack.js';
 import { afterDemotion } from '../../status/standby.js';
 
-/** `restore --database` has rules of its own, since the other forms need no running cluster. */
-export type Command = keyof typeof commands | 'restore --database' | 'demote';
+/** A flag has rules of its own if it needs another cluster than the other forms of its command. */
+export type Command = keyof typeof commands | 'backup --new-s3-keys' | 'restore --database' | 'demote';
 
 /** A command that runs still makes its own checks. A refusal continues the sentence that names the mode. */
 type Rule = 'run' | { readonly refusal: string };
@@ -46,11 +46,12 @@ export const commandModes: Readonly<Record<Command, Rules>> = {
   plan: always,
   deploy: always,
   switchover: withPrimary('to switch over from'),
-  maintain: withPrimary('that serves while a server is out of service'),
-  verify: withPrimary('to compare the servers with'),
+  maintain: { ...withPrimary('that serves while a server is out of service'), following: 'run' },
+  verify: { ...withPrimary('to compare the servers with'), following: 'run' },
   reinit: withPrimary('to copy the data from'),
   drill: withPrimary('whose failover could be rehearsed'),
   backup: withPrimary('to make or check backups'),
+  'backup --new-s3-keys': { ...withPrimary('to make or check backups'), following: 'run' },
   backups: always,
   restore: always,
   'restore --database': withPrimary('to take the database'),

@@ -1,6 +1,6 @@
 /** The way into a command that changes a cluster: the locks in their one order, the version, and the mode. */
 import { answeringObjects, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
-import { readMode } from '../../access/mode.js';
+import { readMode, type ModeReading } from '../../access/mode.js';
 import { noCancellation, withCancellation, type Cancellation } from '../../lib/cancellation.js';
 import { unlessRefusal, UserError } from '../../lib/errors.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
@@ -87,6 +87,11 @@ export async function findRefusal(
   objects?: ClusterObjects,
 ): Promise<string | undefined> {
   if (Object.values(commandModes[command]).every((rule) => rule === 'run')) return undefined;
+  return refusalOf(command, prefix, await readModeIfKnown(prefix, docker, objects));
+}
+
+/** From the servers that run. What cannot be read is the mode `unknown`. */
+export async function readModeIfKnown(prefix: string, docker: Docker, objects?: ClusterObjects): Promise<ModeReading> {
   const reading = await readMode(prefix, docker, { objects, onlyRunning: true }).catch(unlessRefusal);
-  return refusalOf(command, prefix, reading ?? { mode: 'unknown', isHalfway: false, site: {} });
+  return reading ?? { mode: 'unknown', isHalfway: false, site: {} };
 }

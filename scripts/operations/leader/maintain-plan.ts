@@ -4,8 +4,11 @@ import { majority } from '../../../cluster/quorum.js';
 import { UserError } from '../../lib/errors.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, problemsOf, votersOf } from '../../status/health.js';
+import { standbyOf, whyNoLogin } from '../../status/standby.js';
 import { isReportReplica, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { wayToThree } from './three-servers.js';
+
+const unchanged = 'it was not touched';
 
 /** For the maintenance of all servers. The primary comes last, so that it moves once. @param done by id */
 export function remainingServers(view: ClusterView, done: readonly number[]): NodeView[] {
@@ -22,8 +25,8 @@ export function expectCanStop(view: ClusterView, node: NodeView): void {
 
 /** Why `node` must stay in service; undefined when it can be stopped. */
 export function whyNeeded(view: ClusterView, node: NodeView): string | undefined {
+  if (standbyOf(view) !== undefined) return whyNeededInStandby(view, node);
   const voters = votersOf(view);
-  const unchanged = 'it was not touched';
   if (voters.length === 1 && voters[0] === node.id) {
     return `it is the only server that votes; have three (${wayToThree(view)}) to maintain one while writes go on; ${unchanged}`;
   }
@@ -39,7 +42,17 @@ export function whyNeeded(view: ClusterView, node: NodeView): string | undefined
   if (healthy.length === 0)
     return `it is the last healthy server: ${troubles}; bring the others back first; ${unchanged}`;
   if (healthy.length < needed) return `${tooFew(view, healthy.length, voters.length, needed, troubles)}; ${unchanged}`;
-  if (troubles === '') return undefined;
+  return troubles === '' ? undefined : notHealthy(troubles);
+}
+
+/** No write waits for it, so even the only server may stop. */
+function whyNeededInStandby(view: ClusterView, { postgres }: NodeView): string | undefined {
+  const troubles = problemsOf(view).join('; ');
+  if (troubles !== '') return notHealthy(troubles);
+  return postgres.accepting ? undefined : `${whyNoLogin(postgres.problem)}; ${unchanged}`;
+}
+
+function notHealthy(troubles: string): string {
   return `the cluster is not healthy: ${troubles}; fix that first (${commandName('status')}, ${commandName('logs')} tell more); ${unchanged}`;
 }
 

@@ -1,6 +1,7 @@
 /**
  * Maintenance of one server in the five documented steps: drain clients, switch over, catch up, stop the server and run
- * the command, rejoin. Once the server is stopped, it is always started again.
+ * the command, rejoin. Once the server is stopped, it is always started again. A standby cluster has no primary to switch
+ * over from or to catch up with, and leaves those two steps out.
  */
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../../base/commands.mjs';
@@ -28,6 +29,7 @@ import { switchover } from './switchover.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { answeringObjects } from '../../access/docker.js';
 import { readPoolers } from '../../status/sidecars.js';
+import { standbyOf } from '../../status/standby.js';
 import { expectNoShutdown, reboot } from '../machines/reboot.js';
 
 const deadlines = { clients: 10_000, caughtUp: 60_000, pooler: 5_000, machine: 900_000 };
@@ -60,6 +62,8 @@ export interface Maintained {
   readonly steps: readonly { readonly title: string; readonly took: number }[];
   /** Milliseconds from the stop until the server streamed and counted toward the quorum again. */
   readonly away: number;
+  /** It is a server of a standby cluster. @default false */
+  readonly follows?: boolean;
 }
 
 /**
@@ -77,6 +81,8 @@ export async function maintain(live: Live, options: MaintainOptions): Promise<Ma
 class Maintenance {
   readonly #cancellation: Cancellation;
   readonly #steps: { title: string; took: number }[] = [];
+  #number = 0;
+  #follows = false;
 
   constructor(
     private readonly live: Live,
@@ -92,6 +98,9 @@ class Maintenance {
     }
     const node = pickNode(view.nodes, this.options.node);
     expectCanStop(view, node);
+    this.#follows = standbyOf(view) !== undefined;
+    if (this.#follows && view.nodes.length === 1)
+      this.options.report.note(`${node.container} is the only server, so the cluster serves no reads meanwhile`);
     return node;
   }
 
@@ -109,8 +118,10 @@ class Maintenance {
 
   async #ready(node: NodeView): Promise<void> {
     await this.#drainClients(node);
-    await this.#ensureStandby(node);
-    await this.#catchUp(node);
+    if (!this.#follows) {
+      await this.#ensureStandby(node);
+      await this.#catchUp(node);
+    }
     // the cluster may have changed since the first check
     expectCanStop(await readExistingCluster(this.live), node);
   }
@@ -122,7 +133,7 @@ class Maintenance {
     const begun = clock.now();
     let ended: number | undefined;
     try {
-      await this.#step(`4. ${node.container} is out of service`, async () => docker.stop([node.container]));
+      await this.#numbered(`${node.container} is out of service`, async () => docker.stop([node.container]));
       const nothing = command.length === 0 || this.#cancellation.end.aborted;
       ended = nothing ? 0 : await this.#run(node);
       if (reboots && ended === 0 && !this.#cancellation.end.aborted) await this.#reboot(node);
@@ -136,11 +147,11 @@ class Maintenance {
     const { end } = this.#cancellation;
     if (end.aborted) {
       const { signal } = end.reason as InterruptedError;
-      throw new InterruptedError(signal, `interrupted: ${node.container} is back, streams and counts`);
+      throw new InterruptedError(signal, `interrupted: ${node.container} is back, ${backInService(this.#follows)}`);
     }
     if (poolers.length > 0) await this.#awaitPoolers(node, poolers);
     if (isFollowed && ended === 0) await expectNoShutdown(docker.engineOf(node.container));
-    return { node, status: ended ?? 0, steps: this.#steps, away };
+    return { node, status: ended ?? 0, steps: this.#steps, away, ...(this.#follows && { follows: true }) };
   }
 
   /** Gives open transactions time to finish. New connections are not blocked. */
@@ -148,8 +159,8 @@ class Maintenance {
     const { clock } = this.live;
     await unlessAborted(this.#cancellation.end, spareStandby(this.live, node));
     const [first] = await this.#ask(node, sessionsQuery);
-    const title = `1. ${Number(first?.['sessions'])} clients of ${node.container} finish their transactions`;
-    await this.#step(title, async (progress) => {
+    const title = `${Number(first?.['sessions'])} clients of ${node.container} finish their transactions`;
+    await this.#numbered(title, async (progress) => {
       const until = clock.now() + deadlines.clients;
       const look = async () => {
         const [row] = await this.#ask(node, transactionsQuery, [first?.['now']]);
@@ -169,8 +180,8 @@ class Maintenance {
     const forcedCommand = commandName('maintain', '--force', node.name);
     // Printed after the step: a terminal does not keep its progress, and these name what was ended.
     const notes: string[] = [];
-    await this.#step(
-      leads ? `2. Another server takes over from ${node.container}` : `2. ${node.container} follows`,
+    await this.#numbered(
+      leads ? `Another server takes over from ${node.container}` : `${node.container} follows`,
       async (progress) => {
         if (!leads) return;
         const nested = { ...nestedReport(progress), note: (line: string) => void notes.push(line) };
@@ -184,7 +195,7 @@ class Maintenance {
 
   /** Waits for the WAL written up to now, because under load the lag may never reach zero. */
   async #catchUp(node: NodeView): Promise<void> {
-    await this.#step(`3. ${node.container} has everything`, async (progress) => {
+    await this.#numbered(`${node.container} has everything`, async (progress) => {
       const primary = primaryOf(await readExistingCluster(this.live));
       if (primary === undefined)
         throw new UserError(`no server accepts writes; ${fix}; ${node.container} was not touched`);
@@ -221,7 +232,7 @@ class Maintenance {
   async #rejoin({ id, container }: NodeView, ended: number | undefined): Promise<void> {
     const { clock } = this.live;
     try {
-      await this.#step(`5. ${container} streams and counts again`, async (progress) => {
+      await this.#numbered(`${container} ${backInService(this.#follows)} again`, async (progress) => {
         await this.#start(container, progress);
         const watch = openWatch(this.live, clock);
         const look = async () =>
@@ -299,6 +310,10 @@ class Maintenance {
     );
   }
 
+  async #numbered<T>(title: string, work: (progress: (line: string) => void) => Promise<T>): Promise<T> {
+    return this.#step(`${++this.#number}. ${title}`, work);
+  }
+
   async #step<T>(title: string, work: (progress: (line: string) => void) => Promise<T>): Promise<T> {
     const begun = this.live.clock.now();
     const value = await this.options.report.step(title, work);
@@ -324,12 +339,16 @@ const transactionsQuery = `
   select count(*)::int as transactions from pg_stat_activity
    where ${clients} and xact_start <= $1::timestamptz`;
 
+function backInService(follows: boolean): string {
+  return follows ? 'follows its source' : 'streams and counts';
+}
+
 /** The closing summary, with durations. */
-export function maintainedSentence({ node, status, steps, away }: Maintained): string {
+export function maintainedSentence({ node, status, steps, away, follows = false }: Maintained): string {
   const longest = steps.reduce((one, other) => (other.took > one.took ? other : one));
   const failed = status === 0 ? '' : ` The command ended with status ${status}.`;
   return (
-    `${node.container} was out of service for ${prettyMs(away)}, and streams and counts again. ` +
+    `${node.container} was out of service for ${prettyMs(away)}, and ${backInService(follows)} again. ` +
     `Longest step: ${longest.title.replace(/^\d+\. /, '')} (${prettyMs(longest.took)}).${failed}`
   );
 }

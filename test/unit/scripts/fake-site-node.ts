@@ -26,6 +26,9 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
   const { files } = server;
   const change = (what: string, effect?: () => unknown) => world.change(server, what, effect);
   if (program === 'pgraft-node') return node(world, server, words.slice(1), input);
+  if (words.some((word) => word.includes('RecoveryConflict')))
+    return server.follower?.hasReader ? change('end readers', () => (followerOf(server).hasReader = false)) : '';
+  if (words.includes('pg_basebackup')) return world.read(server, words.join(' '), () => checksumWarnings(server));
   if (program === 'psql') return words.includes('checkpoint') ? '' : JSON.stringify(factsOf(server));
   if (program === 'vacuumdb') return change(program);
   if (program.endsWith('pg_dumpall')) return '';
@@ -57,6 +60,12 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
   // nothing is missing, outdated or linked twice
   if (script.includes('ask postgres') || script.startsWith('find ')) return '';
   throw world.unknown(command.join(' '));
+}
+
+function checksumWarnings({ damaged }: FakeServer): string {
+  const warning = (path: string) =>
+    `WARNING:  checksum verification failed in file "./${path}", block 3: calculated 1F but expected 2E`;
+  return damaged.map(warning).join('\n');
 }
 
 function factsOf(server: FakeServer) {
@@ -141,6 +150,8 @@ function node(world: FakeWorld, server: FakeServer, words: readonly string[], in
       return step === 'check' ? read(() => '') : change(() => demotion(world, server, step, args));
     case 'follow':
       if (step === 'set') return change(() => setSource(world, server, input));
+      // the fetcher would never confirm it
+      if (step === 'poll' && input === '') world.breaches.push('a poll has no input');
       if (step === 'poll') replay(world, server);
       return read(() => followLines(world, server));
     case 'promotion':
@@ -187,8 +198,8 @@ function followerOf({ follower }: FakeServer) {
 }
 
 function replay(world: FakeWorld, server: FakeServer, limit = Infinity): void {
-  const { archive, isPaused, delay } = followerOf(server);
-  if (server.isStuck || isPaused === true || delay > 0) return;
+  const { archive, isPaused, hasReader, delay } = followerOf(server);
+  if (server.isStuck || isPaused === true || hasReader === true || delay > 0) return;
   server.wal = Math.max(server.wal, Math.min(world.archive(archive).end, limit));
 }
 
@@ -214,7 +225,13 @@ function setSource(world: FakeWorld, server: FakeServer, input: string): string 
   const [before, archive] = [server.follower, archiveIn(input) ?? ''];
   const isOwnData = before === undefined ? server.system !== undefined : before.promotion !== undefined;
   if (isOwnData && given('replace') !== 'yes') throw new Failure(`its data is no copy of cluster ${given('source')}`);
-  const order = { source: given('source'), archive, copy: given('copy'), delay: Number(given('delay')) };
+  const order = {
+    source: given('source'),
+    archive,
+    copy: given('copy'),
+    delay: Number(given('delay')),
+    secret: given('repo1-s3-key-secret'),
+  };
   if (before?.copy === order.copy) {
     server.follower = { ...before, ...order, isPaused: false };
     return '';

@@ -31,6 +31,10 @@ interface Follower {
   readonly copy: string;
   delay: number;
   isPaused?: boolean;
+  /** The S3 secret that it was sent last. */
+  secret?: string;
+  /** A session for which its replay waits without end. */
+  hasReader?: boolean;
   problem?: string;
   fault?: string;
   promotion?: 'ended' | 'seeded';
@@ -57,6 +61,8 @@ export class FakeServer {
   /** The lines of its backup settings. */
   backup = '';
   access = '';
+  /** The files with a wrong checksum in block 3. */
+  readonly damaged: string[] = [];
   isDemoted = false;
   follower: Follower | undefined;
   seed: string | undefined;

@@ -25,8 +25,10 @@ const refusedIn = (mode: Mode) => names.filter((name) => commandModes[name][mode
 
 const needingPrimary = [
   ...['switchover', 'maintain', 'verify', 'reinit', 'drill', 'backup', 'restore --database'],
-  ...['rotate-key', 'rotate-password'],
+  ...['backup --new-s3-keys', 'rotate-key', 'rotate-password'],
 ];
+
+const routine = ['maintain', 'verify', 'backup --new-s3-keys'];
 
 /** Written out, because a further refusal may break a promise of a release. */
 const expected: Record<Mode, readonly string[]> = {
@@ -34,7 +36,7 @@ const expected: Record<Mode, readonly string[]> = {
   forming: [],
   restoring: [],
   serving: [],
-  following: [...needingPrimary, 'recover', 'adopt'],
+  following: [...needingPrimary.filter((name) => !routine.includes(name)), 'recover', 'adopt'],
   promoting: needingPrimary,
   demoted: [...needingPrimary, 'promote', 'recover', 'adopt'],
   upgrading: needingPrimary,
@@ -111,6 +113,7 @@ const typed: Partial<Record<Command, readonly string[]>> = {
   reinit: ['replica1'],
   recover: ['replica1'],
   'rotate-password': ['app'],
+  'backup --new-s3-keys': ['--new-s3-keys'],
   'restore --database': ['--database', 'app', '--into', 'before', '--to', 'latest'],
 };
 
@@ -184,14 +187,15 @@ describe('a played cluster', () => {
   });
 
   it('leaves no spinner running when verify is refused at a terminal', async () => {
-    const { world, west } = twoSites();
+    const { world, east, promote } = twoSites();
+    await promote();
     const { isTTY } = process.stderr;
     process.stderr.isTTY = true;
     onTestFinished(() => {
       process.stderr.isTTY = isTTY;
     });
     const [begun, ended] = [vi.spyOn(globalThis, 'setInterval'), vi.spyOn(globalThis, 'clearInterval')];
-    expect(await type(world, west, 'verify')).toMatchObject({ status: 3 });
+    expect(await type(world, east, 'verify')).toMatchObject({ status: 3 });
     expect(ended).toHaveBeenCalledTimes(begun.mock.calls.length);
   });
 
