@@ -65,6 +65,7 @@ export const suites: readonly Suite[] = [
     ],
   },
   { name: 'sites', tests: inside('cluster/sites', 'every-command failovers interrupted last-copy move') },
+  { name: 'site-routine', tests: ['cluster/sites/routine'] },
   {
     name: 'postgres-18',
     version: 18,
