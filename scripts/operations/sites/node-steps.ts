@@ -1,4 +1,5 @@
 /** Runs the steps of pgraft-node that concern sites. */
+import { setTimeout } from 'node:timers/promises';
 import type { Docker } from '../../access/docker.js';
 import { isUnanswered, UnreachableError } from '../../access/docker-errors.js';
 import { ofNode, runIn, type NodeCommand } from '../../access/image/client.js';
@@ -6,14 +7,30 @@ import { UserError } from '../../lib/errors.js';
 
 /** Milliseconds. The replay of a long delay takes its time, and each step has its own limits. */
 const deadline = 86_400_000;
+/** Milliseconds. While a step runs, its server is asked so often whether it lives, and has so long to answer. */
+const liveness = { every: 10_000, deadline: 60_000 };
 
 /** @returns its output @throws UnreachableError if it is not known whether the step has run; UserError if it has failed */
 export async function runStep(container: string, step: NodeCommand, docker: Docker, input = ''): Promise<string> {
-  const outcome = await runIn(docker, container, ofNode(...step), { input, deadline });
+  const end = new AbortController();
+  const running = runIn(docker, container, ofNode(...step), { input, deadline, end: end.signal });
+  const outcome = await Promise.race([running, awaitSilence(container, docker, end.signal)]).finally(() => {
+    end.abort();
+  });
   if (outcome.ok) return outcome.stdout.trim();
   if (outcome.code === 'unsupported') throw new UserError(`${container} has an older image; deploy first`);
   const message = `${container}: ${outcome.cause}`;
   throw isUnanswered(outcome) || outcome.failure !== undefined ? new UnreachableError(message) : new UserError(message);
+}
+
+/** A server that hangs would hold a step up for its whole deadline. @throws UnreachableError; AbortError at `signal` */
+async function awaitSilence(container: string, docker: Docker, signal: AbortSignal): Promise<never> {
+  for (;;) {
+    await setTimeout(liveness.every, undefined, { signal });
+    const { timedOut } = await runIn(docker, container, ofNode('state'), { deadline: liveness.deadline, end: signal });
+    if (timedOut === true)
+      throw new UnreachableError(`${container} has not answered for ${liveness.deadline / 1000} s`);
+  }
 }
 
 export interface Results<Server, Value> {
