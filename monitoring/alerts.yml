@@ -72,6 +72,17 @@ groups:
             It serves no reads, or gets no further WAL. npm run status says why. After a new archive of the source, or a failover
             that has abandoned archived WAL, npm run follow restores it.
 
+      - alert: PgraftStandbyClusterNotReady
+        # the servers measure every five minutes; PgraftStandbyClusterNotFollowing covers the archive
+        expr: max by (cluster, what) (pgraft_standby_cluster_lacks) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Standby cluster {{ $labels.cluster }} lacks {{ $labels.what }} to take over
+          description: >-
+            Its source was deployed with something that it does not declare, or its own backup store takes no file. npm run status
+            names what is missing. Declare that here too, and deploy now: after the loss of the source, it would prolong the outage.
+
       - alert: PgraftLinkBroken
         expr: max by (cluster, from, to, port) (pgraft_link_broken) == 1
         for: 5m

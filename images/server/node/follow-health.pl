@@ -8,6 +8,7 @@ use IO::Socket::INET;
 use POSIX 'WNOHANG';
 
 my ($address, $node) = @ARGV;
+my $takeover_metrics = ($ENV{PGRAFT_ROOT} // '') . '/var/run/postgresql/takeover/metrics';    # takeover.sh
 my $most_clients = 16;
 my %reasons = (200 => 'OK', 400 => 'Bad Request', 405 => 'Method Not Allowed', 503 => 'Service Unavailable');
 
@@ -47,7 +48,9 @@ sub answer {
   return 200 if $path eq '/liveness';
   if ($path eq '/metrics') {
     my $metrics = `$node follow metrics`;
-    return $? == 0 ? (200, $metrics) : 503;
+    return 503 if $? != 0;
+    if (open my $file, '<', $takeover_metrics) { $metrics .= join '', <$file> }
+    return (200, $metrics);
   }
   return 503 if $path !~ m{^/(health|replica|read-only)$} || $query =~ /\b(lag|replication_state)=/;
   return system("$node health 2>/dev/null") == 0 ? 200 : 503;

@@ -34,6 +34,8 @@ const cases: Readonly<Record<string, readonly [Readonly<Record<string, string>>,
   'a cluster without a primary': [{ writable: '0x130' }, { NoWrites: 1 }],
   'a standby cluster that lags by its delay': [standbyCluster(3_660), {}],
   'one that lags by ten minutes more': [standbyCluster(4_200), { StandbyClusterLags: 2 }],
+  'one that is ready': [{ ...standbyCluster(0), standby_cluster_lacks: '0x130' }, {}],
+  'one that is not': [{ ...standbyCluster(0), standby_cluster_lacks: '1x130' }, { StandbyClusterNotReady: 1 }],
   'one that gets no WAL': [standbyCluster(0, 0), { StandbyClusterNotFollowing: 2 }],
 };
 
