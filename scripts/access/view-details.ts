@@ -242,7 +242,22 @@ export interface SlotsView {
   readonly unasked: readonly number[];
 }
 
+/** What a server of a standby cluster lacks to take over. */
+export interface TakeoverFacts {
+  readonly id: number;
+  /** Those of the source that are higher than the declared ones, as `max_connections = 300`. */
+  readonly limits: readonly string[];
+  /** The roles whose client certificate it does not accept. */
+  readonly logins: readonly string[];
+  /** The last trial of its own backup store. @default - there was none */
+  readonly backups?: 'usable' | 'undeclared' | { readonly problem: string };
+  /** Its image is too old to tell. @default false */
+  readonly isUnsupported?: true;
+}
+
 export type Detail =
+  | 'takeover'
+  | 'isBackupIdle'
   | 'pressures'
   | 'backups'
   | 'logicalSlots'

@@ -12,6 +12,7 @@ import type {
   ProtectionView,
   Failover,
   SlotsView,
+  TakeoverFacts,
   Unchecked,
   VersionView,
 } from './view-details.js';
@@ -57,6 +58,8 @@ export interface ClusterView {
   readonly logicalSlots?: SlotsView | undefined;
   /** Undefined if backups are off or were not read. */
   readonly backups?: BackupsView | undefined;
+  /** `backup` is declared, and the primary has no archive; undefined if not read. */
+  readonly isBackupIdle?: boolean | undefined;
   /** Undefined if there are no poolers or they were not read. */
   readonly poolers?: readonly PoolerView[] | undefined;
   /** Libraries that end the sessions of all the poolers' clients at login; undefined if not read. */
@@ -79,6 +82,8 @@ export interface ClusterView {
   readonly upgrade?: UpgradeRecord | undefined;
   /** Of a standby cluster: how far a promotion is recorded (safety.md R46). @default - none is, or that was not read */
   readonly promotionStage?: 'asked' | 'accepted' | undefined;
+  /** Of a standby cluster, for each server that has told; undefined if not read. */
+  readonly takeover?: readonly TakeoverFacts[] | undefined;
   /** The details that a server was asked for in vain; undefined if none were read. */
   readonly unchecked?: readonly Unchecked[];
 }

@@ -86,13 +86,16 @@ export async function awaitPrimary(live: Live): Promise<Query> {
 
 /** Like awaitPrimary(), but any server of a standby cluster will do. */
 export async function awaitReader(live: Live): Promise<Query> {
+  return awaitServer(live, async () => findReader(live));
+}
+
+/** Like findPrimary(), but any server of a standby cluster will do. */
+export async function findReader(live: Live): Promise<Query | undefined> {
   const follows = ({ entryPoint }: NodeView) =>
     entryPoint?.asked === true && entryPoint.state.follow?.replayed !== undefined;
-  return awaitServer(live, async () => {
-    const view = await readExistingCluster(live);
-    const endpoint = (primaryOf(view) ?? view.nodes.find(follows))?.endpoint;
-    return endpoint && queryOf(live, endpoint);
-  });
+  const view = await readExistingCluster(live);
+  const endpoint = (primaryOf(view) ?? view.nodes.find(follows))?.endpoint;
+  return endpoint && queryOf(live, endpoint);
 }
 
 async function awaitServer(live: Live, find: () => Promise<Query | undefined>): Promise<Query> {

@@ -130,15 +130,17 @@ export function closeArchives(prefix: string): void {
  * The archive for these settings: the current one if its location is unchanged and no recipient is gone, otherwise a new
  * one.
  *
+ * @param followed gives its S3 keys to the first archive after a promotion
  * @throws UserError when the keys of the store are not known
  */
 export function archiveFor(
   prefix: string,
   { s3, recipients }: BackupSettings,
   now = new Date(),
+  followed?: Archive,
 ): { archive: Archive; isNew: boolean } {
   const current = currentArchive(prefix);
-  const place = s3 === undefined ? {} : { s3: storeOf(s3, current ?? newestIn(prefix, s3)) };
+  const place = s3 === undefined ? {} : { s3: storeOf(s3, current ?? followed ?? newestIn(prefix, s3)) };
   const declared = { ...place, ...(recipients !== undefined && { recipients }) };
   const keepsReaders = recipientsBeyond(current?.recipients, recipients).length === 0;
   if (current !== undefined && sameLocation(current.s3, s3) && keepsReaders)
@@ -213,8 +215,9 @@ export function keepsItsBucket(saved: Archive, declared: S3Store): boolean {
 }
 
 /** Like archiveFor(), but saves the archive, so that its key is on disk before any server uses it. */
-export function openArchive(prefix: string, settings: BackupSettings, now?: Date): ReturnType<typeof archiveFor> {
-  const opened = archiveFor(prefix, settings, now);
+export function openArchive(...given: Parameters<typeof archiveFor>): ReturnType<typeof archiveFor> {
+  const [prefix] = given;
+  const opened = archiveFor(...given);
   if (opened.isNew) closeArchives(prefix);
   if (JSON.stringify(opened.archive) !== JSON.stringify(currentArchive(prefix))) keepArchive(prefix, opened.archive);
   return opened;

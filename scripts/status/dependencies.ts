@@ -102,7 +102,7 @@ interface ReadOptions {
   /** Milliseconds. */
   readonly deadline: number;
   /** Each takes a connection. @default - all */
-  readonly databases?: number;
+  readonly databases?: number | 'all';
 }
 
 /** @throws UserError only when Docker itself does not answer */
@@ -158,8 +158,9 @@ export async function readMissing(
   container: string,
   deadline: number,
   onUnknown: (problem: string) => void,
+  databases: number | 'all' = databasesOfStatus,
 ): Promise<string[] | undefined> {
-  const answer = await readDependencies(docker, container, { deadline, databases: databasesOfStatus });
+  const answer = await readDependencies(docker, container, { deadline, databases });
   if (!answer.ok) {
     onUnknown(answer.problem);
     return undefined;

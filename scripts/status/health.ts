@@ -15,10 +15,12 @@ import { awaitsReports } from './report-replicas.js';
 import { lostServerProblems } from './lost-servers.js';
 import { dockerFor, isHeard, unaskedLeader, unreachableProblem } from './machine-advice.js';
 import { sizeText } from './format.js';
+import { idleBackupProblems } from './idle-backup.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
 import { followerProblem, siteProblems, standbyMeaning, standbyOf } from './standby.js';
 import { startingProblem, votesWhileStarting } from './starting-standby.js';
+import { takeoverProblems } from './takeover.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
 import { upgradeProblems } from './upgrade.js';
 import { verificationProblems } from './verification-lines.js';
@@ -47,12 +49,13 @@ export function problemsOf(view: ClusterView): string[] {
     // the servers of a demoted cluster, and of one that is being promoted, stop on purpose
     ...(ofSite.length > 0 ? [] : view.nodes.flatMap((node) => nodeProblems(view, node, standby !== undefined))),
     ...networkProblems(view),
-    ...missingProblems(view),
+    ...(standby?.role === 'following' ? takeoverProblems(view) : missingProblems(view)),
     ...verificationProblems(view),
     ...upgradeProblems(view),
     ...slotProblems(view),
     ...archivingProblems(view),
     ...backupProblems(view),
+    ...idleBackupProblems(view),
     ...(view.preloadProblems ?? []),
     ...(view.accessProblems ?? []),
     ...poolerProblems(view),

@@ -8,6 +8,7 @@ import { readTlsView } from './certificates.js';
 import { readMissing } from './dependencies.js';
 import { readExtensions } from './extensions.js';
 import { problemsOf } from './health.js';
+import { readIdleBackup } from './idle-backup.js';
 import { readProtection, type Protection } from '../access/protection.js';
 import { answering, answeringObjects, type ClusterObjects, type Docker } from '../access/docker.js';
 import { joining } from '../access/joint-query.js';
@@ -18,6 +19,7 @@ import { readPreloadProblems } from './preloads.js';
 import { readPressures } from './pressure.js';
 import { readProtectionView } from './protection.js';
 import { readCluster } from '../access/read.js';
+import { readTakeover } from './read-takeover.js';
 import { readFailovers } from './recent-failovers.js';
 import { withoutReportSettings } from './report-replicas.js';
 import { readSettingDifferences } from './setting-differences.js';
@@ -109,6 +111,7 @@ async function readDetails(
   return readAll(problemsOf(view).length === 0, {
     missing: async (deadline, onUnknown) =>
       reader && readMissing(docker, reader.container, deadline, onUnknown.bind(undefined, reader.id)),
+    takeover: async (...asking) => readTakeover(docker, view, ...asking),
     extensions: async (...asking) => primary && readExtensions(docker, primary, ...asking),
     protection: async (deadline, onUnknown) => readProtectionView(view, { holders, sql, volumes, deadline }, onUnknown),
     version: async (...asking) => readVersionView(sql, view, ...asking),
@@ -116,6 +119,7 @@ async function readDetails(
       pressures: async (...asking) => readPressures(sql, servers, ...asking),
       backups: async (deadline, onUnknown) =>
         primary?.endpoint && readBackups(sql, primary.endpoint, deadline, onUnknown.bind(undefined, primary.id)),
+      isBackupIdle: async (...asking) => readIdleBackup(sql, view, ...asking),
       logicalSlots: async (...asking) => readSlots(sql, view, ...asking),
       verification: async (...asking) => (isPassive ? undefined : readVerification({ sql }, view, ...asking)),
       upgrade: async (...asking) => readUpgrade(sql, view, ...asking),

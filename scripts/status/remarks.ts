@@ -14,6 +14,7 @@ import { networkRemarks } from './network.js';
 import { reportReplicaRemarks } from './report-replicas.js';
 import { logicalSlotRemarks } from './slot-lines.js';
 import { promotionRemarks, standbyOf } from './standby.js';
+import { takeoverRemarks } from './takeover.js';
 import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
 import { versionRemarks } from './version.js';
@@ -24,9 +25,11 @@ const notableLag = 16 * 1024 * 1024;
 
 /** Remarks on unread details, links, failovers, lag, backlogs, a changed password, a broken exporter and settings. */
 export function remarksOf(view: ClusterView): string[] {
+  const problems = problemsOf(view);
   return [
-    ...uncheckedRemarks(view, problemsOf(view)),
+    ...uncheckedRemarks(view, problems),
     ...promotionRemarks(view),
+    ...takeoverRemarks(view, problems),
     ...slowRemarks(view),
     ...versionRemarks(view),
     ...networkRemarks(view),

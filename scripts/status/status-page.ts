@@ -15,6 +15,7 @@ import { reportReplicaLines } from './report-replicas.js';
 import { slotLines } from './slot-lines.js';
 import { followFactsOf, followText, sourceLine, standbyOf } from './standby.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
+import { takeoverLine } from './takeover.js';
 import { verificationLines } from './verification-lines.js';
 import {
   isLeaderUnknown,
@@ -47,11 +48,12 @@ export function statusPage(view: ClusterView, paint: Paint = plain): string {
     block('Failover', failoverLines(view, paint)),
   ];
   const following = table(view.nodes, ({ container }) => container, followText);
+  const readiness = standby?.role === 'following' ? [takeoverLine(view)] : [];
   const blocks = [
     block('Container Status', containerLines(view, paint)),
     block('PostgreSQL Status', postgresLines(view, paint)),
     ...(standby === undefined ? ofRaft() : []),
-    block('Standby Cluster', standby?.source === undefined ? [] : [sourceLine(standby), ...following]),
+    block('Standby Cluster', standby?.source === undefined ? [] : [sourceLine(standby), ...following, ...readiness]),
     block('Logical Slots', view.logicalSlots && slotLines(view, view.logicalSlots, paint)),
     block('Machines', view.machines && machineLines(view, paint)),
     block('Storage', storageLines(view)),

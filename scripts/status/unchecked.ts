@@ -8,6 +8,7 @@ import type { Detail, Unchecked } from '../access/view-details.js';
 const details = {
   pressures: { subject: 'WAL archiving and backlogs', judged: true },
   backups: { subject: 'the backups', judged: true },
+  isBackupIdle: { subject: 'whether the declared backups are on', judged: true },
   logicalSlots: { subject: 'the logical slots', judged: true },
   protection: { subject: 'data protection', judged: true },
   preloadProblems: { subject: 'whether clients can log in', judged: true },
@@ -15,6 +16,7 @@ const details = {
   verification: { subject: 'the last verification of the data', judged: true },
   upgrade: { subject: 'what is left of an upgrade', judged: true },
   missing: { subject: 'whether the image has what the data needs', judged: true, isProgram: true },
+  takeover: { subject: 'what it lacks to take over', judged: true, isProgram: true },
   extensions: { subject: 'the extensions', judged: false, isProgram: true },
   differences: { subject: 'differences of settings', judged: false },
   pendingSettings: { subject: 'settings that wait for a restart', judged: false },

@@ -13,7 +13,7 @@ const quick = ['unit', 'stack', 'extension/core', 'cluster/lifecycle'];
 const slow = [
   ...inside('unit', 'node/sweeps scripts/sweeps pooler/pgraft-pooler setup/build support/changed'),
   ...inside('unit/node', 'checksums clone data-directory last-resort reinit rejoin tls'),
-  ...inside('unit/scripts/operations', 'cutover upgrade/upgrade'),
+  ...inside('unit/scripts/operations', 'cutover sites/takeover upgrade/upgrade'),
   ...inside('extension/core', 'codec policy_links snapshot'),
   ...inside('stack', 'hosts-review installed-app plan released-wordings surface'),
 ];

@@ -11,6 +11,7 @@ export type NodeCommand =
   | readonly ['backups' | 'backup-settings' | 'try-backups' | 'verify-archive' | 'store-passwords' | 'keep-passwords']
   | readonly ['access', 'set' | 'close']
   | readonly ['follow', 'set' | 'poll' | 'status']
+  | readonly ['takeover', 'measure' | 'status']
   | readonly ['promotion', 'hold' | 'resume' | 'find-drop' | 'end' | 'seed' | 'join', ...string[]]
   | readonly ['demotion', 'check' | 'stop' | 'archive' | 'lift', ...string[]]
   | readonly ['backup' | 'rehearsed' | 'sizing' | 'clone' | 'copy-anew' | 'recover', ...string[]];
@@ -31,7 +32,16 @@ export interface Command {
   readonly onlyReads?: boolean;
 }
 
-const reading = ['state', 'position', 'backups', 'follow status', 'demotion check', 'console', 'backends'];
+const reading = [
+  'state',
+  'position',
+  'backups',
+  'follow status',
+  'takeover status',
+  'demotion check',
+  'console',
+  'backends',
+];
 
 function commandOf(program: 'node' | Companion, words: readonly string[]): Command {
   const onlyReads = reading.some((one) => `${words.join(' ')} `.startsWith(`${one} `));

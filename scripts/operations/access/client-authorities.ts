@@ -7,7 +7,7 @@ import type { Live } from '../../access/open.js';
 import { readAccess } from '../../access/server-access.js';
 import { clientAuthority, findAuthority } from '../../catalog/client-certificate.js';
 import { hasCertificateSql, isCertificateSecret, readLogins } from '../../catalog/passwords.js';
-import { awaitPrimary, type Query } from '../../catalog/session.js';
+import { awaitPrimary, findReader, type Query } from '../../catalog/session.js';
 import type { Report } from '../../lib/report.js';
 import { updateRolePassword } from '../credentials/write-credentials.js';
 import type { Run } from '../shared/step.js';
@@ -20,11 +20,12 @@ interface Issued {
 }
 
 /** The step of the reconciler. */
-export async function enforceCertificates({ cluster, hook, docker, report, withLive }: Run): Promise<void> {
+export async function enforceCertificates({ cluster, hook, site, docker, report, withLive }: Run): Promise<void> {
   const { prefix } = cluster;
   if (cluster.tls === undefined) return;
   const options = { servers: cluster.nodes.map(({ container }) => container), mayBeReplaced: hook !== undefined };
-  const issued = await withLive(async (live) => acceptCertificates(live, report, options));
+  const isFollowing = site?.following !== undefined;
+  const issued = await withLive(async (live) => acceptCertificates(live, report, { ...options, isFollowing }));
   // a deploy has a hook for the credentials
   if (hook !== undefined || issued.length === 0) return;
   const { containers } = await answeringObjects(prefix, docker);
@@ -40,13 +41,19 @@ export async function enforceCertificates({ cluster, hook, docker, report, withL
 export async function acceptCertificates(
   live: Live,
   report: Pick<Report, 'note'>,
-  options?: AccessOptions,
+  { isFollowing = false, ...options }: AccessOptions & { readonly isFollowing?: boolean } = {},
 ): Promise<Issued[]> {
   const present = await readAccess(live.prefix, live.docker);
   if (present.clientAuthority === undefined && rolesOf(present).length === 0) return [];
+  const reader = isFollowing ? await findReader(live) : undefined;
+  // the deploy may be what its servers need to be restored again
+  if (isFollowing && reader === undefined) {
+    report.note(`warning: no server serves reads, so client certificates wait for ${commandName('follow')}`);
+    return [];
+  }
   const issued: Issued[] = [];
   const update = async ({ clientAuthority: former, ...policy }: AccessPolicy): Promise<AccessPolicy> => {
-    const query = await awaitPrimary(live);
+    const query = reader ?? (await awaitPrimary(live));
     const rows = await readHolders(policy, query);
     const lacking = rows.filter(({ holder }) => findAuthority(former, holder) === undefined);
     const logins = await readLogins(
@@ -60,7 +67,9 @@ export async function acceptCertificates(
         issued.push({ role, password });
         return clientAuthority(password, holder);
       }
-      const fix = `${commandName('rotate-password')} with that role gives it a new one`;
+      const fix = isFollowing
+        ? `${commandName('follow')} takes the secrets of the source`
+        : `${commandName('rotate-password')} with that role gives it a new one`;
       report.note(`warning: role ${shownName(role)} cannot log in, because its certificate is not known here; ${fix}`);
       return '';
     };

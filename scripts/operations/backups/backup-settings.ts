@@ -26,6 +26,7 @@ import type { Engines } from '../../access/engines.js';
 import { ofNode, runIn } from '../../access/image/client.js';
 import { warnOfForkBeside } from './archive-fork.js';
 import { changeArchives, pullArchives, closeRecordedArchives } from './archive-record.js';
+import { findInheritedKeys } from './followed-keys.js';
 import { sealArchives } from './seal-archives.js';
 import type { Tools } from '../shared/tools.js';
 
@@ -45,11 +46,13 @@ const forkDeadline = 10_000;
 /**
  * The servers' record has an archive's key before any server uses it, and keeps it when backups are turned off.
  *
+ * @param promotedAt the `acceptedAt` of the promotion that has made the cluster writable. @default - none has
  * @throws UserError naming the server and its error about the repository
  */
 export async function sendBackupSettings(
   cluster: BackedUpCluster & Pick<HookCluster, 'server'>,
   { docker, report }: Tools,
+  promotedAt?: number,
 ): Promise<void> {
   const { prefix, nodes, backup } = cluster;
   const containers = nodes.map(({ container }) => container);
@@ -65,10 +68,11 @@ export async function sendBackupSettings(
   const version = await runningVersion(prefix, cluster.server.image, docker);
   const { archive, isNew } = await changeArchives(servers, async (silent) => {
     const inUse = knownArchive(prefix, silent);
-    await tryNewS3Keys(inUse, archiveFor(prefix, backup).archive, containers, docker);
+    const followed = promotedAt === undefined ? undefined : await findInheritedKeys(prefix, docker, promotedAt);
+    await tryNewS3Keys(inUse, archiveFor(prefix, backup, undefined, followed).archive, containers, docker);
     // upgraded data is another system, whose WAL does not continue the old one's
     if (inUse !== undefined && versionOfArchive(inUse) < version) closeArchives(prefix);
-    const opened = openArchive(prefix, backup);
+    const opened = openArchive(prefix, backup, undefined, followed);
     recordSource(cluster, version);
     return opened;
   });

@@ -5,10 +5,10 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { Docker } from '../../access/docker.js';
-import { updateServerRecord, type ServerRecords } from '../../access/server-records.js';
+import { readServerRecords, updateServerRecord, type ServerRecords } from '../../access/server-records.js';
 import { siteRecord, type Following } from '../../access/site.js';
 import { clusterDirectory, writePrivateFile } from '../../lib/paths.js';
-import { archiveList, readArchiveFile, type Archive } from '../../state/archives.js';
+import { archiveList, existedAt, readArchiveFile, readArchives, type Archive } from '../../state/archives.js';
 import { including } from '../../state/merge-archives.js';
 
 const record = { name: 'followed', schema: z.array(z.object({ source: z.string(), archive: archiveList.element })) };
@@ -23,6 +23,19 @@ export async function keepFollowedKey(prefix: string, docker: Docker, { source, 
   await updateServerRecord(prefix, docker, record, async (kept = []) =>
     Promise.resolve([...kept.filter((one) => one.archive.name !== archive.name), { source, archive }]),
   );
+}
+
+/**
+ * The archive that the cluster has followed last, until it begins one of its own. The S3 keys of that one worked at the
+ * promotion, while those of its own older archives may be revoked. Call it inside changeArchives().
+ */
+export async function findInheritedKeys(
+  prefix: string,
+  docker: Docker,
+  promotedAt: number,
+): Promise<Archive | undefined> {
+  if (!readArchives(prefix).every(({ name }) => existedAt(name, new Date(promotedAt)))) return undefined;
+  return (await readServerRecords(prefix, docker)).get(record)?.at(-1)?.archive;
 }
 
 /** Adds the servers' keys to this machine's files, that of the archive which they follow too. */

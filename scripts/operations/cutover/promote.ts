@@ -22,6 +22,7 @@ import { reconcileAll, reconcileBeforeDeploy } from '../reconcile/reconcile.js';
 import { sendSource } from '../sites/followers.js';
 import { formGroup, type Formation } from '../sites/form-group.js';
 import { inheritPasswords, renewCredentials } from '../sites/inherit-secrets.js';
+import { causesOf, onEach } from '../sites/node-steps.js';
 import { askerOf, prepareForced, preparePlanned, type Forced } from '../sites/prepare-promotion.js';
 import { withSource, type AskSource, type SourcePlace } from '../sites/reach-source.js';
 
@@ -49,7 +50,7 @@ export async function promote(live: Live, request: PromoteRequest, report: Repor
       return conclude(earlier);
     }
     if (following === undefined) throw noStandby(prefix);
-    const target = { cluster, following, promotion: earlier, docker, report };
+    const target = { cluster, following, promotion: earlier, live, docker, report };
     if (request.force) return conclude(await prepareForced(target, request));
     return withSource(following.source, request.place, async (ask) => conclude(await preparePlanned(target, ask), ask));
   };
@@ -169,13 +170,16 @@ async function completeCluster(applied: AppliedDeclaration, live: Live, report: 
   await refreshSecrets(docker, prefix);
   await renewCredentials(live, report);
   const { containers } = await answeringObjects(prefix, docker);
-  const nodes = cluster.nodes.filter(({ id }) =>
-    containers.some(({ node, status }) => node === id && status === 'running'),
-  );
-  if (nodes.length < cluster.nodes.length) {
+  const { done, failed } = await onEach(cluster.nodes, async ({ id, container }) => {
+    if (!containers.some(({ node, status }) => node === id && status === 'running'))
+      throw new UserError(`${container} does not run`);
+    const answer = await askState(docker, container);
+    if (!answer.asked) throw new UserError(`${container} does not answer: ${answer.problem}`);
+  });
+  if (failed.length > 0) {
+    const nodes = cluster.nodes.filter(({ id }) => done.some((one) => one.id === id));
     await reconcileBeforeDeploy({ cluster: { ...cluster, nodes } }, { report, storedBy });
-    const absent = cluster.nodes.filter((node) => !nodes.includes(node)).map(({ container }) => container);
-    throw new UserError(`${absent.join(', ')} does not run`);
+    throw new UserError(causesOf(failed));
   }
   const view = await reconcileAll(applied, { report, storedBy, isRestored: true });
   // the way back begins with it

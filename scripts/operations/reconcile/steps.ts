@@ -50,6 +50,9 @@ const withPrimary: Step['modes'] = {
 /** For a step that writes no SQL. During a promotion, siteRefusal() ends the pass before any step. */
 const anySite: Step['modes'] = { ...withPrimary, following: 'run', demoted: 'run' };
 
+/** For a step that only reads SQL, which a demoted cluster does not answer. */
+const withReader: Step['modes'] = { ...withPrimary, following: 'run' };
+
 export const steps: readonly Step[] = [
   // no hook runs when a volume is emptied or damaged while its container stays
   { name: 'secrets', hooks: [], beforeDeploy: true, modes: withPrimary, run: resendSecrets },
@@ -78,7 +81,9 @@ export const steps: readonly Step[] = [
   { name: 'extensions', hooks: ['join', 'version'], modes: withPrimary, run: extensions },
   { name: 'catalog', hooks: ['catalog'], modes: withPrimary, run: catalog },
   // Join has it too, because restored data may have other certificates than the rules that came with it
-  { name: 'certificates', hooks: ['join', 'catalog'], modes: withPrimary, run: enforceCertificates },
+  { name: 'certificates', hooks: ['join', 'catalog'], modes: withReader, run: enforceCertificates },
+  // after all that it measures
+  { name: 'takeover', hooks: ['version'], modes: withReader, run: takeover },
   { name: 'images', hooks: ['version'], modes: anySite, run: images },
   { name: 'first backup', hooks: ['version'], modes: withPrimary, run: firstBackup },
   { name: 'preference', hooks: ['version'], modes: withPrimary, run: preferPrimary },
@@ -104,8 +109,9 @@ async function records({ cluster, hook, docker, report }: Run): Promise<void> {
   if (hook !== undefined) await sealArchives(servers, { report, isOptional: true });
 }
 
-async function backups({ cluster, hook, docker, report }: Run): Promise<void> {
-  await sendBackupSettings(cluster, { docker, report: hook === undefined ? nestedReport(() => undefined) : report });
+async function backups({ cluster, hook, site, docker, report }: Run): Promise<void> {
+  const tools = { docker, report: hook === undefined ? nestedReport(() => undefined) : report };
+  await sendBackupSettings(cluster, tools, site?.promotion?.plan?.acceptedAt);
 }
 
 /** Also renews a certificate that expires soon. Only a deploy turns TLS off. */
@@ -148,6 +154,12 @@ async function catalog({ cluster, catalog: declared, docker, report, withLive }:
     !cluster.protectData &&
     (await afresh(async () => readProtection(cluster.prefix, docker))).held.length === 0;
   await withLive(async (live) => applyCatalog(declared, live, report, !mayDrop));
+}
+
+/** Its modules are loaded only for a standby cluster. */
+async function takeover(run: Run): Promise<void> {
+  const following = run.site?.following;
+  if (following !== undefined) await (await import('../sites/check-takeover.js')).measureTakeover(run, following);
 }
 
 /** Only the program that has deployed the cluster knows its companions' images. */

@@ -3,14 +3,17 @@ import { randomUUID } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { majority } from '../../../cluster/quorum.js';
+import { delaySeconds } from '../../../cluster/settings/standby.js';
 import type { Docker } from '../../access/docker.js';
 import type { FollowFacts } from '../../access/follow-facts.js';
+import type { Live } from '../../access/open.js';
 import { writeSite, type Following, type Promotion, type PromotionPlan } from '../../access/site.js';
 import { systemClock } from '../../lib/clock.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
 import { askFollower, catchUp, comparePositions, FaultyFollowerError } from './catch-up.js';
+import { expectReady, warnOfLacks } from './check-takeover.js';
 import type { Asker, WalPosition } from './demotion.js';
 import { endBlockingReaders } from './end-readers.js';
 import { sendSource } from './followers.js';
@@ -26,6 +29,7 @@ export interface Target {
   readonly following: Following;
   /** Of an earlier run: `asked` or `refused`. */
   readonly promotion: Promotion | undefined;
+  readonly live: Live;
   readonly docker: Docker;
   readonly report: Report;
 }
@@ -109,9 +113,21 @@ async function catchUpWithSource(servers: readonly Server[], target: Target, ask
       const positions = await Promise.all(
         servers.map(async ({ container }) => catchUp(container, { progress }, docker)),
       );
+      // not earlier, since the WAL may bring an extension; not later, since what is written meanwhile prolongs the pause
+      if (round === 1) await expectReadyOrDelay(servers, target);
       await makeRestartpoints(servers, docker);
       if (round === mostRounds || systemClock.now() - began < quickCatchUp) return leastOf(positions);
     }
+  });
+}
+
+/** A copy that is refused gets its delay back. */
+async function expectReadyOrDelay(servers: readonly Server[], target: Target): Promise<void> {
+  const { cluster, following, docker } = target;
+  await expectReady(target).catch(async (error: unknown) => {
+    const delay = cluster.standbyOf === undefined ? 0 : delaySeconds(cluster.standbyOf);
+    if (delay > 0) await onEach(servers, async ({ container }) => sendSource(container, { following, delay }, docker));
+    throw error;
   });
 }
 
@@ -134,6 +150,7 @@ export async function prepareForced(target: Target, { time, allowPartial }: Forc
       Promise.all(servers.map(async ({ container }) => catchUp(container, { allowPartial, progress }, docker))),
     );
   }
+  await warnOfLacks(target);
   const held = await Promise.all(servers.map(async ({ container }) => hold(container, docker)));
   const furthest = held.reduce((one, other) => (comparePositions(other, one) > 0 ? other : one));
   const { container, lsn, lastCommit } = furthest;

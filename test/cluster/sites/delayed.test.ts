@@ -15,7 +15,7 @@ const authorityOf = (site: SiteName) =>
   readFileSync(join(sites.app.directory, '.pgraft', sites.prefix(site), 'ca.crt'), 'utf8');
 
 beforeAll(async () => {
-  sites = await TwoSites.open({ nodes: 1, tls: true });
+  sites = await TwoSites.open({ nodes: 1, tls: true, roles: { billing: { clientCertificate: true } } });
   const port = await sites.app.takePorts();
   west = {
     ...sites.standby('west', { delay: '1h' }),
@@ -34,6 +34,18 @@ it('has the CA of its source, and a client that verifies it reads', async () => 
   const url = await sites.url('west', '--driver', 'node-postgres', '--read-only');
   expect(authorityOf('west')).toBe(authorityOf('east'));
   expect(await ask(url, 'select pg_is_in_recovery()')).toBe('true');
+});
+
+it('admits a role by the client certificate that its source has issued', async () => {
+  const url = await sites.url('west', '--driver', 'node-postgres', '--read-only', '--role', 'billing');
+  expect(await ask(url, 'select current_user')).toBe('billing');
+});
+
+it('names the limit that it does not declare, in its status and in its metrics', async () => {
+  expect(await sites.must('west', 'status')).toMatch(
+    /Ready to take over: no \(limits\)[^]*its source has max_prepared_transactions = 5/,
+  );
+  expect(await sites.lacks('west')).toEqual({ libraries: 0, limits: 1, logins: 0, backups: 0 });
 });
 
 it('is promoted to just before a database and a table were dropped, and has both', async () => {
@@ -57,6 +69,7 @@ it('is promoted to just before a database and a table were dropped, and has both
   expect([tooEarly.status, tooEarly.output]).toEqual([1, expect.stringContaining('the data is past that time')]);
   // the copy does not declare the limit that the prepared transaction needs
   const { output } = await sites.command('west', 'promote', '--force', '--to', moment);
+  expect(output).toContain('warning: its source has max_prepared_transactions = 5');
   expect(output).toMatch(/The last commit[^]*may still accept writes[^]*is promoted, but .*has prepared transactions/);
   await sites.sql('west', "commit prepared 'open'");
   await sites.must('west', 'start');

@@ -1,6 +1,8 @@
 /** Every command on a standby cluster, and on its source after the move: each works, or refuses truly. */
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { commands } from '../../../base/commands.mjs';
+import { major } from '../../support/postgres-version.js';
+import { docker } from '../../support/shell.js';
 import { followNotes } from './notes.js';
 import { TwoSites, type SiteName } from './two-sites.js';
 
@@ -18,7 +20,7 @@ interface Row {
 
 const both = (outcome: Outcome, ...args: string[]): Row => ({ args, following: outcome, demoted: outcome });
 const healthy =
-  /=== Storage ===[^]*Version: \d[^]*Cluster is healthy: a standby of cluster \S+, which accepts no writes\s*$/;
+  /Ready to take over: yes[^]*=== Storage ===[^]*Version: \d[^]*Cluster is healthy: a standby of cluster \S+, which accepts no writes\s*$/;
 
 const rows: Record<Name, Row> = {
   status: { following: [0, healthy], demoted: [1, /Cluster is not healthy: it accepts no writes\n- it is demoted/] },
@@ -53,7 +55,7 @@ const rows: Record<Name, Row> = {
   adopt: both([1, /there is nothing to take into the state/]),
   destroy: both([1, /belongs to a stack of your own/], '--yes'),
   // last, since it makes the move
-  promote: { following: [0, /Cluster is healthy/], demoted: 'refuses' },
+  promote: { following: [0, /=== Backups ===[^]*Cluster is healthy/], demoted: 'refuses' },
 };
 
 /** What a cluster without a primary was told when that was taken for an outage. */
@@ -71,6 +73,44 @@ it('has a row for each command', () => {
   expect(Object.keys(rows).sort()).toEqual(Object.keys(commands).sort());
 });
 
+describe('promote leaves the source alone', () => {
+  const refusal = async (env = {}) => {
+    const { status, output } = await sites.app.command(['promote'], sites.prefix('west'), { env });
+    expect(status, output).toBe(1);
+    expect(await sites.sql('east', 'select pg_is_in_recovery()')).toBe('f');
+    return output;
+  };
+
+  it('while the standby cluster lacks the library of an extension', async () => {
+    const [server, library] = [sites.server('west', 'primary'), `/usr/lib/postgresql/${major}/lib/citext.so`];
+    const move = async (from: string, to: string) => docker('exec', '--user=root', server, 'mv', from, to);
+    await move(library, `${library}.away`);
+    onTestFinished(async () => {
+      await move(`${library}.away`, library);
+    });
+    await sites.sql('east', 'create extension citext');
+    expect(await refusal()).toMatch(/was not demoted: extension citext in database app needs/);
+    await docker('exec', server, 'pgraft-node', 'takeover', 'measure');
+    expect(await sites.lacks('west')).toEqual({ libraries: 1, limits: 0, logins: 0, backups: 0 });
+  });
+
+  it('while its backup store refuses the keys', async () => {
+    expect(await refusal({ PGRAFT_S3_KEY: 'wrong' })).toMatch(/could make no backups.*the store refuses access/);
+  });
+});
+
+it('the status names a declared backup that archives nothing', async () => {
+  const server = sites.server('east', 'primary');
+  const store = '/var/lib/postgresql/cluster/backup.d/store.conf';
+  await docker('exec', server, 'mv', store, '/tmp/store.conf');
+  const { status, output } = await sites.command('east', 'status');
+  await docker('exec', server, 'mv', '/tmp/store.conf', store);
+  expect([status, output]).toEqual([
+    1,
+    expect.stringContaining('backup is declared, but the primary archives nothing'),
+  ]);
+});
+
 describe.each<['following' | 'demoted', SiteName, RegExp]>([
   ['following', 'west', /is a standby of cluster \S+-east/],
   ['demoted', 'east', /is demoted in favour of cluster \S+-west/],
@@ -79,6 +119,8 @@ describe.each<['following' | 'demoted', SiteName, RegExp]>([
     const { args = [], [mode]: outcome } = rows[name];
     // the store's wrapper of docker keeps containers from Debian's packages
     const env = name === 'update-postgres' ? { PATH: process.env['PATH'] } : {};
+    // a person promotes, and the S3 keys are a secret of CI
+    if (name === 'promote') Object.assign(env, { PGRAFT_S3_KEY: '', PGRAFT_S3_SECRET: '' });
     const { status, output } = await sites.app.command([name, ...args], sites.prefix(site), { env });
     if (name !== 'logs') expect(output).not.toMatch(falsehoods);
     const [expected, says] = outcome === 'refuses' ? [name === 'verify' ? 3 : 1, words] : outcome;

@@ -97,9 +97,11 @@ it('is rolled and grown by a deploy, which writes nothing to the store, and refu
   );
   const east = await sites.servers('east');
   await docker('pause', ...east);
-  const before = checksumsIn(sites.store.bucket);
+  // its servers may be trying their own store
+  const stored = () => checksumsIn(sites.store.bucket).filter((line) => !line.includes('-trial/'));
+  const before = stored();
   await sites.mustDeploy('west', { ...sites.standby('west'), ...props });
-  expect(checksumsIn(sites.store.bucket)).toEqual(before);
+  expect(stored()).toEqual(before);
   await docker('unpause', ...east);
   await sites.must('east', 'start');
   await expectFollowed('rolled');

@@ -184,6 +184,14 @@ export class TwoSites {
     );
   }
 
+  /** The metric of what its first server lacks to take over. */
+  async lacks(site: SiteName): Promise<Record<string, number>> {
+    const request = 'exec 3<>/dev/tcp/127.0.0.1/8008; printf "GET /metrics HTTP/1.0\\r\\n\\r\\n" >&3; cat <&3';
+    const text = await docker('exec', this.server(site, 'primary'), 'bash', '-c', request);
+    const series = [...text.matchAll(/^pgraft_standby_cluster_lacks\{what="(\w+)"\} (\d)$/gm)];
+    return Object.fromEntries(series.map(([, what = '', value]) => [what, Number(value)]));
+  }
+
   async awaitStatus(site: SiteName, part: string, deadline = 120_000): Promise<void> {
     const status = async () => (await this.command(site, 'status')).output;
     await eventually(`the status of ${site} to say "${part}"`, status, (text) => text.includes(part), deadline);

@@ -57,7 +57,8 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
   if (script.includes('for name in $names'))
     return world.read(server, 'list the store', () => `${world.listStore(path).join('\n')}\n`);
   if (script.includes('dpkg-query')) return packages;
-  // nothing is missing, outdated or linked twice
+  if (script.includes('state=absent')) return world.read(server, 'dependencies', () => server.dependencies);
+  // nothing is outdated or linked twice
   if (script.includes('ask postgres') || script.startsWith('find ')) return '';
   throw world.unknown(command.join(' '));
 }
@@ -154,6 +155,12 @@ function node(world: FakeWorld, server: FakeServer, words: readonly string[], in
       if (step === 'poll' && input === '') world.breaches.push('a poll has no input');
       if (step === 'poll') replay(world, server);
       return read(() => followLines(world, server));
+    case 'try-backups':
+      return world.read(server, `${what} ${/^repo1-s3-key=(.*)$/m.exec(input)?.[1] ?? ''}`, () => '');
+    case 'takeover':
+      if (server.lacks === undefined) throw new Failure("unknown command 'takeover'");
+      if (step === 'measure') server.ownStore = input;
+      return read(() => server.lacks ?? '');
     case 'promotion':
       return change(() => promotion(world, server, step, args, input));
     default:

@@ -45,6 +45,7 @@ function answers(server: FakeServer, [first]: readonly unknown[]): [RegExp, () =
     [/as "absentMembers"/, () => [{ ...empty, wal: { bytes: 0, expected: 1, maximum: 1 } }]],
     [/as stored from pg_stat_archiver/, () => [{ stored: true }]],
     [/clock_timestamp\(\)\)::text as now/, () => [{ now: '1' }]],
+    [/as "isIdle"/, () => [{ isIdle: site.cluster.backup !== undefined && server.backup === '' }]],
     [/as signed/, () => [{ signed: system }]],
     [/as marked$/, () => [{ marked: file !== undefined }]],
     [/::json as copy/, () => [{ copy: JSON.parse(file ?? 'null') as unknown }]],

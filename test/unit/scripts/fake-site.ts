@@ -63,6 +63,12 @@ export class FakeServer {
   access = '';
   /** The files with a wrong checksum in block 3. */
   readonly damaged: string[] = [];
+  /** The lines of `takeover status`; undefined for an older image. */
+  lacks: string | undefined = 'backups=yes';
+  /** What `takeover measure` was given. */
+  ownStore = '';
+  /** The lines of readDependencies(). */
+  dependencies = '';
   isDemoted = false;
   follower: Follower | undefined;
   seed: string | undefined;

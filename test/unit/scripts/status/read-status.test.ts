@@ -24,6 +24,7 @@ const answers: Readonly<Record<string, SqlRow[]>> = {
 const judged = [
   ['WAL archiving and backlogs', 'pg_ls_waldir'],
   ['the backups', 'has_gaps'],
+  ['whether the declared backups are on', 'isIdle'],
   ['data protection', 'as marked'],
   ['the last verification of the data', 'as text'],
   ['the access rules', 'hba_file'],
@@ -119,7 +120,7 @@ describe('the status', () => {
     expect(await statusWith(never(part))).toMatchObject({
       problems: [],
       remarks: [unchecked(subject)],
-      statements: [1 + 9, expect.any(Number)],
+      statements: [1 + 10, expect.any(Number)],
     });
   });
 
@@ -135,7 +136,7 @@ describe('the status', () => {
     expect(await statusWith(never('has_gaps'))).toMatchObject({
       problems: [expect.stringContaining('pgraft-replica1: PostgreSQL does not answer')],
       remarks: [unchecked('the backups')],
-      statements: [1 + 9, 0],
+      statements: [1 + 10, 0],
     });
   });
 });

@@ -67,13 +67,13 @@ describe('a hook runs its own steps', () => {
     [
       'join',
       'version declaration site backups tls access upgrade passwords restarts extensions certificates',
-      'version declaration site access',
+      'version declaration site access certificates',
     ],
-    ['catalog', 'declaration access catalog certificates', 'declaration access'],
+    ['catalog', 'declaration access catalog certificates', 'declaration access certificates'],
     [
       'version',
-      'version declaration site records access extensions images first backup preference',
-      'version declaration site records access images',
+      'version declaration site records access extensions takeover images first backup preference',
+      'version declaration site records access takeover images',
     ],
     ['protect', 'protection', 'protection'],
     ['pooler', 'companions', ''],
