@@ -28,6 +28,12 @@ const schema = z.object({
   behind: z.literal('yes').optional(),
   /** Its replay is paused. */
   paused: z.literal('yes').optional(),
+  /** Why the archive gets no more WAL, as a note beside it says. A newer archive in the same store is a `problem` instead. */
+  ended: z.string().optional(),
+  /** The cluster or the archive that the note names. */
+  successor: z.string().optional(),
+  /** Seconds since the source's last sign of life. The images up to 0.2.0 give none, and read none. */
+  silence: figure,
   /** Why it gets no further WAL. */
   problem: message,
   /** Of that problem. Decide by this, never by its words. */

@@ -11,6 +11,7 @@ import { refuseOtherCluster } from '../operations/checks/marker-check.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { openDocker } from '../access/docker.js';
 import { refuseNewerCluster } from '../operations/shared/version.js';
+import { noteDestroy } from '../operations/sites/note-destroy.js';
 
 await main(async () => {
   const { cluster } = readHookCall('veto', process.env);
@@ -22,5 +23,6 @@ await main(async () => {
   // no later hook is sure to find the servers' volumes
   const { prefix, nodes } = cluster;
   await saveArchives({ prefix, docker, containers: nodes.map(({ container }) => container) }, openReport());
+  await noteDestroy(cluster, docker);
   return 0;
 });

@@ -18,7 +18,7 @@ import { sizeText } from './format.js';
 import { idleBackupProblems } from './idle-backup.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
-import { followerProblem, siteProblems, standbyMeaning, standbyOf } from './standby.js';
+import { followerProblem, siteProblems, sourceProblems, standbyMeaning, standbyOf } from './standby.js';
 import { startingProblem, votesWhileStarting } from './starting-standby.js';
 import { takeoverProblems } from './takeover.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
@@ -48,6 +48,7 @@ export function problemsOf(view: ClusterView): string[] {
     ...(standby === undefined ? clusterProblems(view) : ofSite),
     // the servers of a demoted cluster, and of one that is being promoted, stop on purpose
     ...(ofSite.length > 0 ? [] : view.nodes.flatMap((node) => nodeProblems(view, node, standby !== undefined))),
+    ...(standby?.role === 'following' ? sourceProblems(view) : []),
     ...networkProblems(view),
     ...(standby?.role === 'following' ? takeoverProblems(view) : missingProblems(view)),
     ...verificationProblems(view),

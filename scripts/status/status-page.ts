@@ -13,6 +13,7 @@ import { protectionLines } from './protection.js';
 import { isNotableLag, remarksOf } from './remarks.js';
 import { reportReplicaLines } from './report-replicas.js';
 import { slotLines } from './slot-lines.js';
+import { lifeLine } from './source-archive.js';
 import { followFactsOf, followText, sourceLine, standbyOf } from './standby.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
 import { takeoverLine } from './takeover.js';
@@ -49,11 +50,15 @@ export function statusPage(view: ClusterView, paint: Paint = plain): string {
   ];
   const following = table(view.nodes, ({ container }) => container, followText);
   const readiness = standby?.role === 'following' ? [takeoverLine(view)] : [];
+  const life = lifeLine(view.nodes.flatMap((node) => followFactsOf(node) ?? []));
   const blocks = [
     block('Container Status', containerLines(view, paint)),
     block('PostgreSQL Status', postgresLines(view, paint)),
     ...(standby === undefined ? ofRaft() : []),
-    block('Standby Cluster', standby?.source === undefined ? [] : [sourceLine(standby), ...following, ...readiness]),
+    block(
+      'Standby Cluster',
+      standby?.source === undefined ? [] : [sourceLine(standby), life, ...following, ...readiness],
+    ),
     block('Logical Slots', view.logicalSlots && slotLines(view, view.logicalSlots, paint)),
     block('Machines', view.machines && machineLines(view, paint)),
     block('Storage', storageLines(view)),

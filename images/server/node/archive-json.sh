@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 #
 # The only file that reads pgBackRest's JSON, apart from SQL. Each function takes it on standard input, and fails if that
-# is empty or no JSON. All but the last read the output of `info`.
+# is empty or no JSON. All but the last two read the output of `info`.
 
 # read_json <filter> [options of jq]: without `input`, jq would succeed on empty input.
 read_json() {
@@ -57,4 +57,9 @@ list_backups() {
 # segment_times: of the output of `repo-ls`. Prints each whole segment, and when it was stored, in seconds since the epoch.
 segment_times() {
   read_json 'to_entries[] | select(.key | test("^[0-9A-F]{24}-[0-9a-f]{40}(\\.[a-z0-9]+)?$")) | "\(.key[:24]) \(.value.time)"'
+}
+
+# file_times: of the output of `repo-ls`. Prints each file, and when it was stored.
+file_times() {
+  read_json 'to_entries[] | select(.value.type == "file") | "\(.key) \(.value.time)"'
 }

@@ -14,7 +14,7 @@ command_backup_settings() {
   make_private_directory "$cluster_dir" "$store_dir"
   # every archive has its own key
   if has_store && [[ "$store" != *"$(grep '^repo1-cipher-pass=' "$store_file")"$'\n'* ]]; then
-    leave_archive
+    leave_archive "$(sed -n 's|^repo1-path=.*/||p' <<<"$store")"
   fi
   if [[ -z "$store" ]]; then
     durable_remove "$store_file"
@@ -32,12 +32,13 @@ command_backup_settings() {
   fi
 }
 
-# leave_archive: archives the current segment, so that a closed archive has every commit, and drops what is cached about
-# it. Gives up after 15 s, because a broken store must not prevent the change.
+# leave_archive <the next one, if any>: archives the current segment, so that a closed archive has every commit, and drops
+# what is cached about it. Gives up after 15 s, because a broken store must not prevent the change.
 leave_archive() {
   if is_primary; then
     PGOPTIONS="$superuser_options" timeout 20 pgbackrest --stanza=pgraft --archive-timeout=15 check </dev/null >&2 || true
   fi
+  if [[ -n "$1" ]]; then command_end_archive "replaced $1"; else command_end_archive off; fi
   rm -f "$backups_file" "$backup_failure_file" "$archive_spool_dir"/*.ok
 }
 

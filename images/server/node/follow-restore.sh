@@ -19,6 +19,7 @@ restore_source() {
   read_source
   use_source
   lock_data
+  command_end_archive "follows $source"
   leave_own_cluster
   rm -f "$seed_file"
   expect_store "$restore_dir/store"
@@ -41,7 +42,7 @@ restore_source() {
   remove_retired_data_later
   ((PG_MAJOR == former_major)) || retire_former_version "$reason"
   durable_write "$follow_dir/copy" "$copy $last"$'\n'
-  rm -f "$restore_dir"/{copied,listed,obstacle,newer}
+  rm -f "$restore_dir"/{copied,listed,obstacle,newer,notes}
 }
 
 # leave_own_cluster: from here on, what this volume had never votes, leads or archives again.

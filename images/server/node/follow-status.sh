@@ -3,6 +3,7 @@
 # How far a server of a standby cluster is behind, measured when it is asked (follow-wal.sh has the files).
 
 readonly stale_listing_seconds=60
+readonly silence_limit_seconds=600 # as in scripts/status/source-archive.ts
 
 readonly replay_facts="SELECT pg_last_wal_replay_lsn() - '0/0', pg_last_wal_replay_lsn(), extract(epoch FROM pg_last_xact_replay_timestamp()),
   EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval'),
@@ -37,6 +38,7 @@ read_follow_status() {
   fi
   [[ "$problem" != 'WAL segment '*@('is missing'*|'is damaged') ]] || problem+='; after the next backup of its source, npm run follow -- --again restores it'
   [[ -z "$newer" ]] || problem="its source has begun archive $newer; npm run follow replaces the data here with that of the new archive"
+  [[ -n "$newer" ]] || add_source_notes # they would only repeat that
   facts[problem]="$problem"
   case "$problem" in
     'WAL segment '*) facts[code]='bad-segment' ;;
@@ -72,11 +74,13 @@ print_follow_metrics() {
   local is_sound=0 free total
   read_follow_status
   [[ -z "${facts[lag]:-}" || -n "${facts[problem]:-}" ]] || is_sound=1
+  [[ -z "${facts[ended]:-}" ]] && ((${facts[silence]:-0} <= silence_limit_seconds)) || is_sound=0
   gauge writable 'Whether this server accepts commits.' 0
   gauge standby_cluster_following 'Whether this server serves reads, and gets the WAL of its source.' "$is_sound"
   gauge standby_cluster_delay_seconds 'The declared delay.' "${facts[delay]}"
   gauge standby_cluster_lag_seconds 'Age of the oldest archived WAL that is not replayed.' "${facts[lag]:-}"
   gauge standby_cluster_last_commit_timestamp_seconds 'When the last replayed commit was made.' "${facts[commit]:-}"
+  gauge standby_cluster_source_silence_seconds "Age of the source's last sign of life." "${facts[silence]:-}"
   if read -r free total _ 2>/dev/null <"$gauges_file"; then
     gauge volume_free_bytes "Free space on the disk of this server's data." "$free"
     gauge volume_size_bytes "Size of the disk of this server's data." "$total"

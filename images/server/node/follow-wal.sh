@@ -7,6 +7,7 @@
 #   listed    `<position> <time in the store> <segment>` from the wanted one on; its own time is that of the listing
 #   obstacle  why the next segment cannot be had
 #   newer     an archive that the source has begun since
+#   notes     what the source has left beside the archive (site-notes.sh)
 
 readonly follow_poll_ms=10000
 readonly hole_seconds=120 # pgBackRest stores several segments at once, in any order
@@ -26,7 +27,7 @@ fetch_forever() {
       ! list_source follow || fetch_window
       clock
       if ((now >= next_survey)) || [[ "$poke" == survey* && "$poke" != "$polled" ]]; then
-        find_newer_archive && next_survey=$((now + 6 * follow_poll_ms))
+        find_newer_archive && read_source_notes && next_survey=$((now + 6 * follow_poll_ms))
       fi
       next_poll=$((now + follow_poll_ms)) polled="$poke"
       atomic_write "$restore_dir/obstacle" "$obstacle"

@@ -10,6 +10,7 @@ export type NodeCommand =
   | readonly ['state' | 'position' | 'configure' | 'settings' | 'tls' | 'raft-key' | 'initialize' | 'lower' | 'forget']
   | readonly ['backups' | 'backup-settings' | 'try-backups' | 'verify-archive' | 'store-passwords' | 'keep-passwords']
   | readonly ['access', 'set' | 'close']
+  | readonly ['end-archive', 'destroyed']
   | readonly ['follow', 'set' | 'poll' | 'status']
   | readonly ['takeover', 'measure' | 'status']
   | readonly ['promotion', 'hold' | 'resume' | 'find-drop' | 'end' | 'seed' | 'join', ...string[]]

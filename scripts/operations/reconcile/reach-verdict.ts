@@ -7,7 +7,7 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { problemsOf } from '../../status/health.js';
 import { brokenCompanions } from '../../status/sidecars.js';
 import { slotProblems } from '../../status/slot-lines.js';
-import { followFactsOf, onlyLags } from '../../status/standby.js';
+import { followFactsOf, onlyLags, sourceProblems } from '../../status/standby.js';
 import { verificationProblems } from '../../status/verification-lines.js';
 import type { ClusterView } from '../../access/view.js';
 
@@ -67,7 +67,10 @@ export async function awaitReplay({ look, clock, progress }: Omit<VerdictTools, 
     const problems = problemsOf(view);
     if (problems.length === 0) return found(view);
     const facts = view.nodes.map(followFactsOf);
-    if (facts.some((one) => one?.replayed === undefined || one.problem !== undefined))
+    if (
+      facts.some((one) => one?.replayed === undefined || one.problem !== undefined) ||
+      sourceProblems(view).length > 0
+    )
       throw new UserError(problems.join('; '));
     const lagging = facts.flatMap((one) => (one && onlyLags(one) ? [one.replayed] : []));
     return notYet(problems.join('; '), lagging.length === problems.length ? { moving: lagging.join() } : {});

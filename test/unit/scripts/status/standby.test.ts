@@ -51,3 +51,24 @@ it('names a paused replay, and both ways on', () => {
   const { problems } = statusWith({ entryPoint: following({ replayed: '0/3000000', lag: 0, paused: 'yes' }) });
   expect(problems).toEqual([expect.stringMatching(/its replay is paused; .*promote -- --force.*npm start/)]);
 });
+
+const serving = (facts: Partial<FollowFacts>) => following({ replayed: '0/3000000', lag: 0, ...facts });
+
+it.each<[Partial<FollowFacts>, RegExp]>([
+  [{ ended: 'replaced', successor: 'east-2' }, /^archive east-1 has ended: .* archive east-2 now.*standbyOf.s3/],
+  [{ ended: 'demoted', successor: 'north' }, /has ended: cluster east is demoted in favour of cluster north/],
+  [{ ended: 'follows', successor: 'north' }, /has become a standby of cluster north/],
+  [{ ended: 'off' }, /has turned its backups off/],
+  [{ ended: 'destroyed' }, /was destroyed; .*promote -- --force/],
+  [{ ended: 'of-a-later-version' }, /has ended: .*cannot read/],
+  [{ silence: 601 }, /^cluster east has given no sign of life for 10m 1s/],
+])('is unhealthy without any lag after %j', (facts, problem) => {
+  expect(statusWith({ entryPoint: serving(facts) }).problems).toEqual([expect.stringMatching(problem)]);
+});
+
+it.each<Partial<FollowFacts>>([{ silence: 600 }, { ended: 'demoted', successor: 'pgraft', silence: 9_000 }])(
+  'is healthy with a source that is idle, or demoted for this cluster: %j',
+  (facts) => {
+    expect(statusWith({ entryPoint: serving(facts) }).problems).toEqual([]);
+  },
+);
