@@ -9,7 +9,7 @@ import { answeringObjects, type Docker } from './docker.js';
 import type { Mark } from './image/volume-reading.js';
 import { ifMajority, readServerRecords, type RecordReading } from './server-records.js';
 import { serverVolumes } from './server-volumes.js';
-import { siteRecord, type Site } from './site.js';
+import { siteIn, type Site } from './site.js';
 
 export const modes = [
   'absent',
@@ -40,7 +40,7 @@ export function modeOf({ servers, records, local }: ModeFacts): Mode {
   const { site, isDeclared } = records;
   if (site.promotion?.stage === 'accepted') return 'promoting';
   if (site.following !== undefined) return 'following';
-  if (site.demotion !== undefined) return 'demoted';
+  if (site.demotion !== undefined || site.fenced !== undefined) return 'demoted';
   if (servers.some(({ marks }) => marks.includes('upgrade'))) return 'upgrading';
   // another checkout may have finished what this one began
   if (isDeclared) return 'serving';
@@ -78,7 +78,7 @@ export async function readMode(prefix: string, docker: Docker, reading: RecordRe
     ...silent.map(() => ({ votes: true, marks: [] })),
   ];
   const records = found && {
-    site: found.get(siteRecord) ?? {},
+    site: siteIn(found),
     isDeclared: found.get({ name: 'declaration', schema: z.unknown() }) !== undefined,
   };
   const facts = { servers, records, local: localRecord(prefix) };

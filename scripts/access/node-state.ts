@@ -23,6 +23,8 @@ const schema = z.object({
   reason: z.enum(['', 'crashing', 'searching', 'copying', 'replaying', 'no-primary']).optional().catch(''),
   /** Its part among sites. @default - its cluster accepts writes */
   site: z.enum(['following', 'promoting', 'demoted']).optional(),
+  /** The cluster whose fence has demoted it (R50). */
+  fenced_by: z.string().optional(),
   system_identifier: z.string(),
   /** What it waits for, or why it refused. */
   message: z.string().transform(serverMessage),

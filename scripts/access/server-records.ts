@@ -60,6 +60,8 @@ export interface ServerRecords {
   get<T>(kind: RecordKind<T>): T | undefined;
   /** Empty also for a server that was not read. */
   marksOf(id: number): readonly Mark[];
+  /** The voters that have this mark, if they are a majority. */
+  majorityWith(mark: Mark): readonly number[] | undefined;
 }
 
 export interface RecordReading {
@@ -75,12 +77,17 @@ export async function readServerRecords(
   docker: Docker,
   options: RecordReading = {},
 ): Promise<ServerRecords> {
-  const { servers } = await survey(prefix, docker, 'majority', options);
+  const { servers, silent } = await survey(prefix, docker, 'majority', options);
+  const voters = servers.filter(({ container }) => container?.reportReplica !== true);
   const newest = newestCopies(servers);
   return {
     hasServers: servers.length > 0,
     get: (kind) => valueOf(kind, newest),
     marksOf: (id) => servers.flatMap((one) => (one.id === id && 'marks' in one ? one.marks : [])),
+    majorityWith: (mark) => {
+      const ids = voters.flatMap((one) => ('marks' in one && one.marks.includes(mark) ? one.id : []));
+      return ids.length >= majority(voters.length + silent.length) ? ids : undefined;
+    },
   };
 }
 

@@ -2,7 +2,13 @@
 import * as z from 'zod';
 import { archiveList } from '../state/archives.js';
 import type { Docker } from './docker.js';
-import { ifMajority, readServerRecords, writeServerRecord, type RecordKind } from './server-records.js';
+import {
+  ifMajority,
+  readServerRecords,
+  writeServerRecord,
+  type RecordKind,
+  type ServerRecords,
+} from './server-records.js';
 
 const following = z.object({
   /** The prefix of that cluster. */
@@ -66,7 +72,10 @@ const site = z.object({
   demotion: demotion.optional(),
 });
 
-export type Site = Readonly<z.infer<typeof site>>;
+export type Site = Readonly<z.infer<typeof site>> & {
+  /** The voters that a fence has stopped, if they are a majority (R50). It is not recorded: each server marks its own volume. */
+  readonly fenced?: readonly number[];
+};
 export type Following = Readonly<z.infer<typeof following>>;
 export type Promotion = Readonly<z.infer<typeof promotion>>;
 export type PromotionPlan = Readonly<z.infer<typeof promotionPlan>>;
@@ -78,7 +87,14 @@ export const siteRecord: RecordKind<Site> = { name: 'site', schema: site };
 
 /** Empty for a cluster that has never had a part. @throws RecordsUnansweredError */
 export async function readSite(prefix: string, docker: Docker): Promise<Site> {
-  return (await readServerRecords(prefix, docker)).get(siteRecord) ?? {};
+  return siteIn(await readServerRecords(prefix, docker));
+}
+
+export function siteIn(records: ServerRecords): Site {
+  const recorded = records.get(siteRecord) ?? {};
+  // `follow` records its source before the servers lose their marks
+  const fenced = isPassive(recorded) ? undefined : records.majorityWith('fenced');
+  return { ...recorded, ...(fenced && { fenced }) };
 }
 
 /** For work that has to go on without a majority. The marks in the volumes keep such servers from accepting writes. */
@@ -92,6 +108,6 @@ export async function writeSite(prefix: string, docker: Docker, value: Site): Pr
 }
 
 /** Whether the cluster has no primary on purpose. */
-export function isPassive({ following: follows, demotion: demoted }: Site): boolean {
-  return follows !== undefined || demoted !== undefined;
+export function isPassive({ following: follows, demotion: demoted, fenced }: Site): boolean {
+  return follows !== undefined || demoted !== undefined || fenced !== undefined;
 }

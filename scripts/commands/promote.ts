@@ -6,6 +6,7 @@ import { UserError } from '../lib/errors.js';
 import { parseRecoveryTarget, recoveryTargetText } from '../operations/backups/recovery-target.js';
 import { changeCluster } from '../operations/entry/change-cluster.js';
 import { promote, undoPromotion } from '../operations/cutover/promote.js';
+import { unfence } from '../operations/sites/fence.js';
 import { paintFor } from '../status/format.js';
 import { statusPage } from '../status/status-page.js';
 
@@ -13,6 +14,8 @@ interface Options {
   readonly force?: boolean;
   readonly to?: string;
   readonly allowPartial?: boolean;
+  readonly fence?: boolean;
+  readonly unfence?: boolean;
   readonly undo?: boolean;
   readonly sourceDirectory?: string;
 }
@@ -24,6 +27,8 @@ export const command = openCommand('promote')
   .option('--force', 'without the source, which may go on accepting writes; what it has not archived is lost')
   .option('--to <time>', 'with --force: leave out the commits after that time, as a delayed copy can')
   .option('--allow-partial', 'with --force: also if the archive cannot be read to its end')
+  .option('--fence', 'with --force, also afterwards: have the source stop when it reads that in the backup store')
+  .option('--unfence', 'for a cluster that was fenced by mistake: have it accept writes again')
   .addHelpText(
     'after',
     `\nWrites pause for some seconds, and clients must then connect to this cluster. If interrupted, run it again.\n` +
@@ -32,6 +37,19 @@ export const command = openCommand('promote')
 
 export async function run(): Promise<number> {
   const { force = false, to, allowPartial = false, undo = false, sourceDirectory } = command.opts<Options>();
+  const { fence = false, unfence: unfences = false } = command.opts<Options>();
+  if (unfences && Object.keys(command.opts()).length > 1)
+    command.error('error: --unfence takes no other option; leave them out');
+  if (unfences) {
+    const what = commandName('promote', '--unfence');
+    console.log(
+      await changeCluster('promote --unfence', what, async (live, { report }) => unfence(live, report), {
+        stoppable: false,
+      }),
+    );
+    return 0;
+  }
+  if (fence && !force) command.error('error: --fence is for a source that is not demoted as planned; add --force');
   if (undo && (force || to !== undefined || allowPartial))
     command.error('error: --undo takes only --source-directory; leave the other options out');
   if (!force && (to !== undefined || allowPartial))
@@ -46,7 +64,7 @@ export async function run(): Promise<number> {
     async (live, { report }) =>
       undo
         ? undoPromotion(live, place)
-        : `\n${statusPage(await promote(live, { force, time, allowPartial, place }, report), paintFor(process.stdout))}\n`,
+        : `\n${statusPage(await promote(live, { force, fence, time, allowPartial, place }, report), paintFor(process.stdout))}\n`,
     { stoppable: false },
   );
   console.log(page);

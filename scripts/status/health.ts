@@ -18,7 +18,7 @@ import { sizeText } from './format.js';
 import { idleBackupProblems } from './idle-backup.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
-import { followerProblem, siteProblems, sourceProblems, standbyMeaning, standbyOf } from './standby.js';
+import { afterFence, followerProblem, siteProblems, sourceProblems, standbyMeaning, standbyOf } from './standby.js';
 import { startingProblem, votesWhileStarting } from './starting-standby.js';
 import { takeoverProblems } from './takeover.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
@@ -158,7 +158,9 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
   if (!postgres.accepting) {
     if (postgres.busy === true) return undefined;
     if (entryPoint?.asked === true) {
-      const { phase, message, data, configured } = entryPoint.state;
+      const { phase, message, data, configured, fenced_by: fencer } = entryPoint.state;
+      if (fencer !== undefined)
+        return `it is fenced by cluster ${fencer}, and the others are not yet or no more; ${afterFence}`;
       // a standby cluster has no members
       const belongs = view.members.some(({ id }) => id === node.id) || standbyOf(view)?.role === 'following';
       const isEmptied = phase === 'waiting' && data === 'none' && configured === 'no' && belongs;

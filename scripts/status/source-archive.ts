@@ -43,6 +43,8 @@ function endingText({ ended = '', successor = '' }: FollowFacts): string {
   switch (ended) {
     case 'demoted':
       return `is demoted in favour of cluster ${successor}; ${turn}`;
+    case 'fenced':
+      return `is fenced by cluster ${successor}; ${turn}`;
     case 'follows':
       return `has become a standby of cluster ${successor}; ${turn}`;
     case 'replaced':

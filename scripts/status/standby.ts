@@ -45,6 +45,8 @@ export function standbyOf(view: ClusterView): StandbyView | undefined {
 export function siteProblems(view: ClusterView, { role }: StandbyView): string[] {
   if (role === 'promoting' || view.promotionStage === 'accepted')
     return [`a promotion is not finished; if none is running, run ${commandName('promote')}`];
+  const fencer = view.nodes.map(stateOf).find((state) => state?.fenced_by !== undefined)?.fenced_by;
+  if (role === 'demoted' && fencer !== undefined) return [`it is fenced by cluster ${fencer}; ${afterFence}`];
   const message = view.nodes.map(stateOf).find((state) => state?.site === 'demoted')?.message;
   return role === 'demoted' ? [`it ${message || 'is demoted'}; ${afterDemotion}`] : [];
 }
@@ -76,6 +78,10 @@ export function promotionRemarks({ promotionStage }: ClusterView): string[] {
 export const afterDemotion =
   `for that cluster, ${commandName('promote')} finishes the promotion and ${commandName('promote', '--undo')} takes it back. ` +
   `Once it is finished, deploy this one with standbyOf, and run ${commandName('follow')}`;
+
+export const afterFence =
+  `save the commits that the other site lacks, deploy this one with standbyOf, and run ${commandName('follow')}. ` +
+  `If the fence is a mistake, ${commandName('promote', '--unfence')} takes it back`;
 
 /** For a server whose PostgreSQL runs. On a busy machine, it or the entry point may just be too slow to answer. */
 function whyNoPosition({ entryPoint }: NodeView): string {

@@ -6,6 +6,8 @@ import { ensureRclone, issueStoreCertificate, serveArguments, serving } from '..
 import type { Rig } from './rig.js';
 import { operatorAddress } from './rig/network.js';
 
+export const storePort = 9443;
+
 /** @returns the setting `backup`; its keys are `storeKeys` */
 export async function openStore(rig: Rig): Promise<Readonly<Record<string, unknown>>> {
   const directory = join(rig.directory, 'store');
@@ -15,6 +17,10 @@ export async function openStore(rig: Rig): Promise<Readonly<Record<string, unkno
   await rig.network.operator.run(start, ['pid'], { cwd: directory });
   const log = () => readFileSync(join(directory, 'log'), 'utf8');
   await eventually('the store to listen', log, (text) => text.includes(serving), 30_000);
-  const s3 = { bucket: 'backups', endpoint: `${operatorAddress}:9443`, certificate: join(directory, 'store.pem') };
+  const s3 = {
+    bucket: 'backups',
+    endpoint: `${operatorAddress}:${storePort}`,
+    certificate: join(directory, 'store.pem'),
+  };
   return { schedule: 'never', s3 };
 }

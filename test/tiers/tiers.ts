@@ -134,6 +134,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'site-faults': { long: inside('cluster/sites', 'changed-source second-faults undo') },
   'last-copy': { long: ['cluster/sites/last-copy'] },
   'site-routine': { long: ['cluster/sites/routine'] },
+  fences: { long: ['cluster/sites/fence', 'hosts/fence'] },
   'site-moves': { long: ['cluster/sites/move'] },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },

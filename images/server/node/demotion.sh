@@ -30,6 +30,7 @@ stop_demoted() {
 await_demoted() {
   local message
   message="is demoted in favour of cluster $(read_line "$demoted_file")"
+  ! is_fenced || message="is fenced by cluster $(read_line "$demoted_file")"
   last_wal=() volume_checked=''
   note "$message"
   set_phase waiting "$message"

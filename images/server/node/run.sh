@@ -20,6 +20,7 @@ command_run() {
   make_private_directory "$configuration_dir"
   rm -f "$links_file.used" # names a process of this container's last run
   write_tls_configuration  # a clone and pgraft-voter come before the first start of PostgreSQL
+  heed_fence_at_start
   schedule_backups {volume_lock}<&- &
   backups_pid=$!
   run_upkeep {volume_lock}<&- &

@@ -26,6 +26,7 @@ watch_site() {
   while true; do
     tick "$site_round_seconds"
     has_s3_store || continue
+    (heed_fence "$site_round_seconds") || true
     clock
     ((now < next_sign)) || ! show_life || next_sign=$((now + 50000))
   done
@@ -55,7 +56,7 @@ read_source_notes() {
   done <<<"$listing"
   # a change that was given up has left its note
   ((${times[alive]:-0} <= ${times[ended]:-0} + outlived_seconds)) || unset 'times[ended]'
-  for kind in demoted ended; do
+  for kind in demoted fenced ended; do
     [[ -z "$ending" && -n "${times[$kind]:-}" ]] || continue
     text="$(beside_source repo-get "$archive.$kind")" || return
     ending="$(ending_in "$kind" "$text")"
@@ -71,6 +72,10 @@ beside_source() {
 ending_in() {
   local text="$2"
   [[ -n "$text" ]] || return 0
+  if [[ "$1" == fenced ]]; then
+    is_fence "$restore_dir/store" "$text" || return 0
+    text="${text%% *}"
+  fi
   [[ "$1" == ended ]] || text="$1 $text"
   [[ "$text" =~ ^[a-z]{1,20}(\ [a-z0-9-]{1,100})?$ ]] && printf '%s' "$text" || printf 'unknown'
 }

@@ -62,6 +62,7 @@ print_site() {
     print_follow_status
   elif is_demoted; then
     printf 'site=demoted\n'
+    ! is_fenced || printf 'fenced_by=%s\n' "$(read_line "$demoted_file")"
   fi
 }
 

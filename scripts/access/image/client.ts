@@ -11,6 +11,7 @@ export type NodeCommand =
   | readonly ['backups' | 'backup-settings' | 'try-backups' | 'verify-archive' | 'store-passwords' | 'keep-passwords']
   | readonly ['access', 'set' | 'close']
   | readonly ['end-archive', 'destroyed']
+  | readonly ['fence', 'lift']
   | readonly ['follow', 'set' | 'poll' | 'status']
   | readonly ['takeover', 'measure' | 'status']
   | readonly ['promotion', 'hold' | 'resume' | 'find-drop' | 'end' | 'seed' | 'join', ...string[]]

@@ -16,12 +16,13 @@ import { protectionMarker, recordsDirectory, versionFile, volumeDirectory } from
 import { answerOf, runIn, type ImageAnswer } from './client.js';
 
 /**
- * The conditions under which a server keeps out of its Raft group: follow.sh, demotion.sh and upgrade.sh of
+ * The conditions under which a server keeps out of its Raft group: follow.sh, demotion.sh, fence.sh and upgrade.sh of
  * images/server/node. They are read with the records, so that a cluster's mode costs no further command.
  */
 const markTests = {
   following: 'test -e "${1%/*}/follow/source"',
   demoted: 'test -e "${1%/*}/demoted"',
+  fenced: 'grep -qs "^fence " "${1%/*}/demoted"',
   upgrade: `test -e "\${1%/*/*}/${newestVersion}/upgrade/marked" && ! test -e "\${1%/*/*}/${newestVersion}/main"`,
 };
 

@@ -38,6 +38,11 @@ export async function findInheritedKeys(
   return (await readServerRecords(prefix, docker)).get(record)?.at(-1)?.archive;
 }
 
+/** The archive of `source` that the cluster has followed last. */
+export function lastFollowed(records: ServerRecords, source: string): Archive | undefined {
+  return records.get(record)?.findLast((one) => one.source === source)?.archive;
+}
+
 /** Adds the servers' keys to this machine's files, that of the archive which they follow too. */
 export function saveFollowedKeys(prefix: string, records: ServerRecords): void {
   const following = records.get(siteRecord)?.following;

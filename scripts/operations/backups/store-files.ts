@@ -35,15 +35,16 @@ export type ReadStore = (store: Store) => Promise<StoreContent>;
 
 const deadline = 120_000;
 
-/** Has a running server write `files`, by name, beside `archive`. @throws UserError */
+/** Has a running server write `files`, by name, beside `archive`. @param limit milliseconds @throws UserError */
 export async function putBeside(
   archive: Archive,
   files: ReadonlyMap<string, string>,
   { container, docker }: { readonly container: string; readonly docker: Docker },
+  limit = deadline,
 ): Promise<void> {
   const lines = [...files].map(([name, text]) => `file ${name}=${Buffer.from(text).toString('base64')}`);
   const input = [...storeLines(archive), ...lines].join('\n');
-  await runInServer(container, storeScripts.put(archive.name), { input, deadline }, docker);
+  await runInServer(container, storeScripts.put(archive.name), { input, deadline: limit }, docker);
 }
 
 /** @returns its output @throws UserError */

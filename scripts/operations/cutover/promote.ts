@@ -5,6 +5,7 @@ import { delaySeconds } from '../../../cluster/settings/standby.js';
 import { answeringObjects } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
+import { readExistingCluster } from '../../access/read.js';
 import { refreshSecrets } from '../../access/recover-secrets.js';
 import { readServerRecords, updateServerRecord } from '../../access/server-records.js';
 import { siteRecord, writeSite, type Following, type Promotion } from '../../access/site.js';
@@ -13,12 +14,14 @@ import { isRefusal, unlessRefusal, UserError } from '../../lib/errors.js';
 import { positionOf } from '../../lib/lsn.js';
 import type { Report } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
+import { readStatus } from '../../status/read-status.js';
 import { closeRecordedArchives } from '../backups/archive-record.js';
 import { awaitFirstBackup } from '../backups/first-backup.js';
 import { keepFollowedKey } from '../backups/followed-keys.js';
 import { configurePoolers } from '../clients/companions.js';
 import { declarationRecord, type AppliedDeclaration } from '../shared/declaration.js';
 import { reconcileAll, reconcileBeforeDeploy } from '../reconcile/reconcile.js';
+import { fenceIfAsked, fenceSource } from '../sites/fence.js';
 import { sendSource } from '../sites/followers.js';
 import { formGroup, type Formation } from '../sites/form-group.js';
 import { inheritPasswords, renewCredentials } from '../sites/inherit-secrets.js';
@@ -28,10 +31,12 @@ import { withSource, type AskSource, type SourcePlace } from '../sites/reach-sou
 
 export interface PromoteRequest extends Forced {
   readonly force: boolean;
+  /** With `force`: the source is to stop. @default false */
+  readonly fence?: boolean;
   readonly place: SourcePlace;
 }
 
-/** Call it under the cluster's lock. @returns the status, which is healthy @throws UserError */
+/** Call it under the cluster's lock. @returns the status, which is healthy unless only a fence was due @throws UserError */
 export async function promote(live: Live, request: PromoteRequest, report: Report): Promise<ClusterView> {
   const { prefix, docker } = live;
   const { applied, following, promotion: earlier } = await readTarget(live);
@@ -39,6 +44,7 @@ export async function promote(live: Live, request: PromoteRequest, report: Repor
   const conclude = async (begun: Promotion, ask?: AskSource) => {
     const done = following === undefined ? begun : await takeOver(begun, { applied, following, request }, live, report);
     if (done.plan?.kind === 'forced') report.note(forcedText(prefix, done));
+    if (done.plan?.kind === 'forced') await fenceIfAsked(request, done.source, cluster, { live, report });
     return done.plan?.kind === 'planned' && done.stage === 'done'
       ? confirm(done, ask, request.place, live, report)
       : done;
@@ -54,6 +60,11 @@ export async function promote(live: Live, request: PromoteRequest, report: Repor
     if (request.force) return conclude(await prepareForced(target, request));
     return withSource(following.source, request.place, async (ask) => conclude(await preparePlanned(target, ask), ask));
   };
+  if (request.fence === true && earlier?.plan?.kind === 'forced' && earlier.isFinished === true) {
+    expectSameRequest(earlier, request);
+    await fenceSource(earlier.source, cluster, { live, report });
+    return (await readStatus(live)) ?? readExistingCluster(live);
+  }
   const promotion = await run();
   const view = await completeCluster(applied, live, report).catch((error: unknown) => {
     if (!isRefusal(error)) throw error;

@@ -2,10 +2,11 @@
 import { commandName, type commands } from '../../../base/commands.mjs';
 import type { Mode, ModeReading } from '../../access/mode.js';
 import { creatingCommand } from '../../lib/own-stack.js';
-import { afterDemotion } from '../../status/standby.js';
+import { afterDemotion, afterFence } from '../../status/standby.js';
 
 /** A flag has rules of its own if it needs another cluster than the other forms of its command. */
-export type Command = keyof typeof commands | 'backup --new-s3-keys' | 'restore --database' | 'demote';
+export type Command =
+  keyof typeof commands | 'backup --new-s3-keys' | 'restore --database' | 'promote --unfence' | 'demote';
 
 /** A command that runs still makes its own checks. A refusal continues the sentence that names the mode. */
 type Rule = 'run' | { readonly refusal: string };
@@ -33,6 +34,7 @@ function withPrimary(purpose: string): Rules {
 }
 
 const noRecovery = { refusal: 'and no recovery may make it accept writes' };
+const noFence = { refusal: 'so no fence holds it' };
 const noMembers = { refusal: 'so it has no Raft group whose members could be put into a state' };
 
 export const commandModes: Readonly<Record<Command, Rules>> = {
@@ -58,6 +60,7 @@ export const commandModes: Readonly<Record<Command, Rules>> = {
   follow: withCluster,
   // a cluster that serves may have a promotion to finish
   promote: { ...withCluster, demoted: { refusal: 'so there is nothing to promote' } },
+  'promote --unfence': { ...withCluster, following: noFence, promoting: noFence },
   'rotate-key': withPrimary('and no Raft group whose key could be changed'),
   'rotate-password': withPrimary('to take a new password'),
   'rotate-tls': withCluster,
@@ -87,6 +90,7 @@ function wordsFor({ mode, site }: ModeReading): [state: string, advice: string] 
       `${status}, and only ${commandName('promote')} makes it accept writes`,
     ];
   if (mode === 'promoting') return ['being promoted', `if no promotion is running, run ${commandName('promote')}`];
+  if (site.fenced !== undefined) return ['fenced', afterFence];
   if (mode === 'demoted') return [`demoted in favour of cluster ${site.demotion?.target ?? ''}`, afterDemotion];
   if (mode === 'upgrading')
     return [

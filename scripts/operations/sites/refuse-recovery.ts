@@ -6,8 +6,10 @@ import type { Live } from '../../access/open.js';
 import { readSiteIfKnown } from '../../access/site.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
+import { afterFence } from '../../status/standby.js';
 import { askArchives } from '../backups/archive-record.js';
 import { readDemotion } from '../backups/store-files.js';
+import { findFenced } from './fence.js';
 
 function refusal(prefix: string, state: string): UserError {
   return new UserError(
@@ -23,6 +25,9 @@ export async function refusePassiveSite(live: Live): Promise<void> {
   const hasFormed = promotion?.stage === 'accepted' && promotion.donor !== undefined && (await haveAllJoined(live));
   if (following !== undefined && !hasFormed) throw refusal(prefix, `a standby of cluster ${following.source}`);
   if (demotion !== undefined) throw refusal(prefix, `demoted in favour of cluster ${demotion.target}`);
+  // one is enough: it may be all that is left of the cluster
+  const [fenced] = (await findFenced(live)).fenced;
+  if (fenced !== undefined) throw new UserError(`nothing was changed: ${fenced} is fenced; ${afterFence}`);
 }
 
 /** Those that still follow could form a second group. */

@@ -5,19 +5,21 @@ import type { Docker } from '../../access/docker.js';
 import { isPassive, readSiteIfKnown, type Site } from '../../access/site.js';
 import { UserError } from '../../lib/errors.js';
 import type { Archive } from '../../state/archives.js';
-import { afterDemotion } from '../../status/standby.js';
+import { afterDemotion, afterFence } from '../../status/standby.js';
 import { findData } from '../backups/find-data.js';
 import { requestedRestore } from '../backups/pending-restore.js';
 
 /** Why neither a deploy nor `start` may go on; undefined if they may. Pure. */
 export function siteRefusal(
   { prefix, standbyOf, nodes }: Pick<HookCluster, 'prefix' | 'standbyOf' | 'nodes'>,
-  { following, promotion, demotion }: Site,
+  { following, promotion, demotion, fenced }: Site,
 ): string | undefined {
   if (promotion?.stage === 'accepted')
     return `the promotion of cluster ${prefix} is not finished; run ${commandName('promote')}`;
   if (following !== undefined && standbyOf === undefined)
     return `cluster ${prefix} is a standby of cluster ${following.source}, and a deploy promotes none; keep standbyOf until ${commandName('promote')} has run`;
+  if (fenced !== undefined && (standbyOf === undefined || fenced.some((id) => !nodes.some((node) => node.id === id))))
+    return `cluster ${prefix} is fenced, and its servers stay until it follows; ${afterFence}`;
   if (demotion === undefined) return undefined;
   // the only copy of the last commits may be on a server that would go
   const losesVoters = demotion.voters.some((id) => !nodes.some((node) => node.id === id));

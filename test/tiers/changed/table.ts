@@ -124,7 +124,7 @@ export const table: readonly Row[] = [
       'scripts/commands/promote.ts',
       'scripts/commands/demote.ts',
     ],
-    'cluster/sites hosts/promotion',
+    'cluster/sites hosts/fence hosts/promotion',
   ),
   feature(
     [

@@ -64,7 +64,7 @@ export const suites: readonly Suite[] = [
       'hosts/upgrade',
     ],
   },
-  { name: 'sites', tests: inside('cluster/sites', 'every-command failovers interrupted last-copy move') },
+  { name: 'sites', tests: inside('cluster/sites', 'every-command failovers fence interrupted last-copy move') },
   { name: 'site-routine', tests: ['cluster/sites/routine'] },
   {
     name: 'postgres-18',

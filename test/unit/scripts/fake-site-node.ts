@@ -39,7 +39,13 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
   if (script.includes('"$1"/*.json')) {
     const records = [...files].flatMap(([name, text]) => (name.startsWith(path) ? text : []));
     const { isConfigured, follower, isDemoted, upgrade } = server;
-    const facts = { configured: isConfigured, following: follower, demoted: isDemoted, upgrade: upgrade?.marked };
+    const facts = {
+      configured: isConfigured,
+      following: follower,
+      demoted: isDemoted,
+      fenced: server.fencedBy,
+      upgrade: upgrade?.marked,
+    };
     return [...Object.entries(facts).flatMap(([word, fact]) => (fact ? word : [])), ...records].join('\n');
   }
   if (script.includes('preferredPrimary')) return 'no';
@@ -149,6 +155,8 @@ function node(world: FakeWorld, server: FakeServer, words: readonly string[], in
       });
     case 'demotion':
       return step === 'check' ? read(() => '') : change(() => demotion(world, server, step, args));
+    case 'fence':
+      return change(() => Object.assign(server, { isDemoted: false, fencedBy: undefined }));
     case 'follow':
       if (step === 'set') return change(() => setSource(world, server, input));
       // the fetcher would never confirm it
@@ -180,6 +188,7 @@ function stateOf(world: FakeWorld, server: FakeServer): string {
     phase: server.serves ? 'running' : 'waiting',
     system_identifier: system ?? '',
     ...(site !== false && { site }),
+    ...(server.fencedBy !== undefined && { fenced_by: server.fencedBy }),
   });
   return own + (follower === undefined ? '' : followLines(world, server));
 }
@@ -245,6 +254,7 @@ function setSource(world: FakeWorld, server: FakeServer, input: string): string 
   }
   const { system, end } = world.archive(archive);
   Object.assign(server, { follower: order, system, wal: end, group: undefined, backup: '', isDemoted: false });
+  server.fencedBy = undefined;
   return before === undefined && isOwnData ? 'restart' : '';
 }
 

@@ -70,6 +70,8 @@ export class FakeServer {
   /** The lines of readDependencies(). */
   dependencies = '';
   isDemoted = false;
+  /** The cluster whose fence has demoted it. */
+  fencedBy: string | undefined;
   follower: Follower | undefined;
   seed: string | undefined;
   upgrade: { readonly group: readonly string[]; marked?: string; isStopped?: boolean; isReady?: boolean } | undefined;
@@ -94,8 +96,15 @@ export class FakeServer {
     return archiveIn(this.backup);
   }
 
+  /** @param fence the text of the file beside its archive */
+  heed(fence = ''): void {
+    if (this.condition !== 'running' || this.isDemoted || fence.trim() === '') return;
+    [this.isDemoted, this.fencedBy] = [true, fence.split(' ')[0]];
+  }
+
   loseVolume(): void {
     this.files.clear();
+    this.fencedBy = undefined;
     Object.assign(this, { isConfigured: false, system: undefined, wal: 0, group: undefined, follower: undefined });
     Object.assign(this, { backup: '', access: '', isDemoted: false, upgrade: undefined, seed: undefined });
   }

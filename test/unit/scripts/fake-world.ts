@@ -258,6 +258,8 @@ export class FakeWorld {
   /** Lets a second pass. */
   advance(): void {
     vi.setSystemTime(Date.now() + 1_000);
+    for (const server of this.sites.flatMap(({ servers }) => servers))
+      server.heed(this.storeFiles.get(`${server.archive ?? ''}.fenced`));
     for (const site of this.sites) site.advance();
     const writers = this.sites.filter(({ primary }) => primary !== undefined);
     if (writers.length > 1 && !this.allowsTwoWriters) this.breaches.push('two sites accept writes');

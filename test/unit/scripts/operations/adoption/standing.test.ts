@@ -48,6 +48,7 @@ beforeEach(() => {
   vi.mocked(records.readServerRecords).mockResolvedValue({
     hasServers: true,
     marksOf: () => [],
+    majorityWith: () => undefined,
     get: ({ name }) => onServers.get(name) as never,
   });
   vi.mocked(records.writeServerRecord).mockImplementation(async (_prefix, _docker, { name }, value) =>

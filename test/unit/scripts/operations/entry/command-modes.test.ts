@@ -32,12 +32,12 @@ const routine = ['maintain', 'verify', 'backup --new-s3-keys'];
 
 /** Written out, because a further refusal may break a promise of a release. */
 const expected: Record<Mode, readonly string[]> = {
-  absent: [...needingPrimary, 'follow', 'promote', 'rotate-tls', 'recover', 'adopt'],
+  absent: [...needingPrimary, 'follow', 'promote', 'promote --unfence', 'rotate-tls', 'recover', 'adopt'],
   forming: [],
   restoring: [],
   serving: [],
-  following: [...needingPrimary.filter((name) => !routine.includes(name)), 'recover', 'adopt'],
-  promoting: needingPrimary,
+  following: [...needingPrimary.filter((name) => !routine.includes(name)), 'promote --unfence', 'recover', 'adopt'],
+  promoting: [...needingPrimary, 'promote --unfence'],
   demoted: [...needingPrimary, 'promote', 'recover', 'adopt'],
   upgrading: needingPrimary,
   unknown: [],
@@ -114,6 +114,7 @@ const typed: Partial<Record<Command, readonly string[]>> = {
   recover: ['replica1'],
   'rotate-password': ['app'],
   'backup --new-s3-keys': ['--new-s3-keys'],
+  'promote --unfence': ['--unfence'],
   'restore --database': ['--database', 'app', '--into', 'before', '--to', 'latest'],
 };
 
