@@ -35,7 +35,7 @@ describe('a server (R50)', () => {
     store.put('fenced', fence);
     expect(heed()).toBe(true);
     expect(node.state()).toMatchObject({ site: 'demoted', fenced_by: 'west' });
-    const marks = node.call('sh -c "$1" sh "$cluster_dir/records"', [partCommands.records[2] ?? '']);
+    const marks = node.call('sh -c "$1" sh "$cluster_dir/records"', [partCommands().records[2] ?? '']);
     expect(marks.stdout).toBe('demoted\nfenced\n');
   });
 
