@@ -86,15 +86,19 @@ export async function awaitPrimary(live: Live): Promise<Query> {
 
 /** Like awaitPrimary(), but any server of a standby cluster will do. */
 export async function awaitReader(live: Live): Promise<Query> {
-  return awaitServer(live, async () => findReader(live));
+  return awaitServer(live, async () => findServer(live, () => true));
 }
 
-/** Like findPrimary(), but any server of a standby cluster will do. */
+/** Like findPrimary(), but any server of a standby cluster will do. None admits us once its source has a new password. */
 export async function findReader(live: Live): Promise<Query | undefined> {
+  return findServer(live, ({ postgres }) => postgres.accepting || postgres.busy === true);
+}
+
+async function findServer(live: Live, isUsable: (node: NodeView) => boolean): Promise<Query | undefined> {
   const follows = ({ entryPoint }: NodeView) =>
     entryPoint?.asked === true && entryPoint.state.follow?.replayed !== undefined;
   const view = await readExistingCluster(live);
-  const endpoint = (primaryOf(view) ?? view.nodes.find(follows))?.endpoint;
+  const endpoint = (primaryOf(view) ?? view.nodes.filter(follows).find(isUsable))?.endpoint;
   return endpoint && queryOf(live, endpoint);
 }
 

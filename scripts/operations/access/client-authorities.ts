@@ -48,7 +48,9 @@ export async function acceptCertificates(
   const reader = isFollowing ? await findReader(live) : undefined;
   // the deploy may be what its servers need to be restored again
   if (isFollowing && reader === undefined) {
-    report.note(`warning: no server serves reads, so client certificates wait for ${commandName('follow')}`);
+    report.note(
+      `warning: no server can be asked for its roles, so client certificates wait for ${commandName('follow')}`,
+    );
     return [];
   }
   const issued: Issued[] = [];
