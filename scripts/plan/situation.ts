@@ -2,7 +2,7 @@
 import type { DeployedCluster } from '../state/terraform-state.js';
 import type { Machine } from '../../cluster/hosts.js';
 import type { StandbySettings } from '../../cluster/settings/standby.js';
-import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
+import { ownProblemsOf, problemOf, quorumOf, votersOf } from '../status/health.js';
 import { lowersAfterRoll } from '../status/pause.js';
 import { findNode, primaryOf, type ClusterView } from '../access/view.js';
 import type { Comparison } from '../verify/comparison.js';
@@ -171,7 +171,7 @@ export function factsOf({
     voters: votersOf(view),
     up: quorumOf(view).up,
     primary: primary === undefined ? undefined : { id: primary.id, container: primary.container },
-    problems: problemsOf(view),
+    problems: ownProblemsOf(view),
     unhealthy: view.nodes.map(({ id }) => id).filter((id) => problemOf(view, id) !== undefined),
     ...(lowersAfterRoll(view) && { lowersAfterRoll: true }),
     stopped: !view.nodes.some(({ docker }) =>

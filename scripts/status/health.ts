@@ -18,9 +18,9 @@ import { sizeText } from './format.js';
 import { idleBackupProblems } from './idle-backup.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
-import { afterFence, followerProblem, siteProblems, sourceProblems, standbyMeaning, standbyOf } from './standby.js';
+import { afterFence, followerProblem, siteProblems, standbyMeaning, standbyOf } from './standby.js';
 import { startingProblem, votesWhileStarting } from './starting-standby.js';
-import { takeoverProblems } from './takeover.js';
+import { outsideProblems } from './takeover.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
 import { upgradeProblems } from './upgrade.js';
 import { verificationProblems } from './verification-lines.js';
@@ -41,6 +41,15 @@ import prettyMs from 'pretty-ms';
 
 /** All problems, most severe first; empty when the cluster is healthy. */
 export function problemsOf(view: ClusterView): string[] {
+  return problemsWith(view, outsideProblems(view));
+}
+
+/** Those that a command waits for, or refuses at. A standby cluster is needed most when its source or a store is gone. */
+export function ownProblemsOf(view: ClusterView): string[] {
+  return problemsWith(view, []);
+}
+
+function problemsWith(view: ClusterView, outside: readonly string[]): string[] {
   const standby = standbyOf(view);
   const ofSite = standby === undefined ? [] : siteProblems(view, standby);
   const found = [
@@ -48,9 +57,9 @@ export function problemsOf(view: ClusterView): string[] {
     ...(standby === undefined ? clusterProblems(view) : ofSite),
     // the servers of a demoted cluster, and of one that is being promoted, stop on purpose
     ...(ofSite.length > 0 ? [] : view.nodes.flatMap((node) => nodeProblems(view, node, standby !== undefined))),
-    ...(standby?.role === 'following' ? sourceProblems(view) : []),
+    ...outside,
     ...networkProblems(view),
-    ...(standby?.role === 'following' ? takeoverProblems(view) : missingProblems(view)),
+    ...missingProblems(view),
     ...verificationProblems(view),
     ...upgradeProblems(view),
     ...slotProblems(view),

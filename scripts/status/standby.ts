@@ -5,7 +5,6 @@ import type { FollowFacts } from '../access/follow-facts.js';
 import type { NodeState } from '../access/node-state.js';
 import { primaryOf, type ClusterView, type NodeView } from '../access/view.js';
 import { momentText } from './backup-lines.js';
-import { deadArchiveProblem } from './source-archive.js';
 
 /** Seconds beyond the delay, as in the alert PgraftStandbyClusterLags. */
 const lagLimit = 300;
@@ -49,11 +48,6 @@ export function siteProblems(view: ClusterView, { role }: StandbyView): string[]
   if (role === 'demoted' && fencer !== undefined) return [`it is fenced by cluster ${fencer}; ${afterFence}`];
   const message = view.nodes.map(stateOf).find((state) => state?.site === 'demoted')?.message;
   return role === 'demoted' ? [`it ${message || 'is demoted'}; ${afterDemotion}`] : [];
-}
-
-export function sourceProblems({ prefix, nodes }: ClusterView): string[] {
-  const facts = nodes.flatMap((node) => followFactsOf(node) ?? []);
-  return [deadArchiveProblem(prefix, facts) ?? []].flat();
 }
 
 /** @param ofProcess why the server does not serve, as for any cluster */

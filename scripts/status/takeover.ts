@@ -3,11 +3,12 @@ import { commandName } from '../../base/commands.mjs';
 import type { ClusterView } from '../access/view.js';
 import type { Detail, TakeoverFacts } from '../access/view-details.js';
 import { missingProblems } from './dependencies.js';
+import { deadArchiveProblem } from './source-archive.js';
 import { followFactsOf, standbyOf } from './standby.js';
 
 interface Need {
   readonly name: string;
-  /** Without it the cluster is unhealthy, and a planned promotion is refused. Otherwise both warn. */
+  /** Without it a planned promotion is refused. Otherwise that warns. */
   readonly refuses: boolean;
   /** Each with its cause and fix. */
   readonly lacks: (view: ClusterView) => readonly string[];
@@ -38,6 +39,11 @@ export function takeoverProblems(view: ClusterView): string[] {
   return lacksOf(view).flatMap(({ refuses, sentence }) => (refuses ? sentence : []));
 }
 
+/** What makes a standby cluster unhealthy although it is sound: its source, and its own store. Its servers can repair neither. */
+export function outsideProblems(view: ClusterView): string[] {
+  return standbyOf(view)?.role === 'following' ? [...sourceLacks(view), ...onAnyServer(storeLacks)(view)] : [];
+}
+
 /** The lacks that only warn, unless they are among `problems`, and the servers that measure none. */
 export function takeoverRemarks(view: ClusterView, problems: readonly string[]): string[] {
   if (standbyOf(view)?.role !== 'following') return [];
@@ -63,11 +69,17 @@ export function takeoverLine(view: ClusterView): string {
   return `Ready to take over: ${isKnown ? 'yes' : 'not known'}`;
 }
 
-function archiveLacks({ nodes }: ClusterView): string[] {
-  return nodes.flatMap((node) => {
+function archiveLacks(view: ClusterView): string[] {
+  const ofServers = view.nodes.flatMap((node) => {
     const { fault, problem = fault } = followFactsOf(node) ?? {};
     return problem === undefined ? [] : `${node.container}: ${problem}`;
   });
+  return [...ofServers, ...sourceLacks(view)];
+}
+
+function sourceLacks({ prefix, nodes }: ClusterView): string[] {
+  const facts = nodes.flatMap((node) => followFactsOf(node) ?? []);
+  return [deadArchiveProblem(prefix, facts) ?? []].flat();
 }
 
 function onAnyServer(lacks: (facts: TakeoverFacts) => readonly string[]): Need['lacks'] {

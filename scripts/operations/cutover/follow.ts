@@ -34,7 +34,7 @@ const stateDeadline = 60_000;
 /** The command would give up commits that no other cluster has. */
 export class DangerousError extends UserError {}
 
-/** Call it under the cluster's lock. @returns the status, which is healthy @throws DangerousError; UserError */
+/** Call it under the cluster's lock. @returns the status, as reconcileAll() @throws DangerousError; UserError */
 export async function follow(live: Live, request: FollowRequest, report: Report): Promise<ClusterView> {
   const { prefix, docker } = live;
   const records = await readServerRecords(prefix, docker);

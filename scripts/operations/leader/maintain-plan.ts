@@ -3,7 +3,7 @@ import { commandName } from '../../../base/commands.mjs';
 import { majority } from '../../../cluster/quorum.js';
 import { UserError } from '../../lib/errors.js';
 import { whyNoPrimary } from '../../status/failover.js';
-import { problemOf, problemsOf, votersOf } from '../../status/health.js';
+import { ownProblemsOf, problemOf, problemsOf, votersOf } from '../../status/health.js';
 import { standbyOf, whyNoLogin } from '../../status/standby.js';
 import { isReportReplica, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { wayToThree } from './three-servers.js';
@@ -47,7 +47,7 @@ export function whyNeeded(view: ClusterView, node: NodeView): string | undefined
 
 /** No write waits for it, so even the only server may stop. */
 function whyNeededInStandby(view: ClusterView, { postgres }: NodeView): string | undefined {
-  const troubles = problemsOf(view).join('; ');
+  const troubles = ownProblemsOf(view).join('; ');
   if (troubles !== '') return notHealthy(troubles);
   return postgres.accepting ? undefined : `${whyNoLogin(postgres.problem)}; ${unchanged}`;
 }

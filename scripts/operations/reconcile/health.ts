@@ -6,6 +6,7 @@ import { systemClock } from '../../lib/clock.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { onlyReading } from '../../lib/one-reading.js';
 import { readStatus } from '../../status/read-status.js';
+import { outsideProblems } from '../../status/takeover.js';
 import { configureExporter, configurePoolers } from '../clients/companions.js';
 import { awaitReplay, reachVerdict } from './reach-verdict.js';
 import { settle } from '../shared/settle.js';
@@ -40,7 +41,11 @@ export async function awaitVerdict(run: Run): Promise<ClusterView> {
 /** The verdict on a cluster without a primary. @throws UserError */
 export async function expectFollowing({ report, withLive }: Run): Promise<ClusterView> {
   const look = async () => withLive(readStatus);
-  return report.step('the cluster is healthy', async (progress) => awaitReplay({ look, clock: systemClock, progress }));
+  const view = await report.step('the servers are healthy', async (progress) =>
+    awaitReplay({ look, clock: systemClock, progress }),
+  );
+  for (const problem of outsideProblems(view)) report.note(`warning: ${problem}`);
+  return view;
 }
 
 async function configure(companion: Companion, { cluster, withLive }: Run, report: Report): Promise<void> {

@@ -4,10 +4,10 @@ import type { Companion } from '../../../cluster/image-tag.js';
 import { debounce, type Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import { problemsOf } from '../../status/health.js';
+import { ownProblemsOf, problemsOf } from '../../status/health.js';
 import { brokenCompanions } from '../../status/sidecars.js';
 import { slotProblems } from '../../status/slot-lines.js';
-import { followFactsOf, onlyLags, sourceProblems } from '../../status/standby.js';
+import { followFactsOf, onlyLags } from '../../status/standby.js';
 import { verificationProblems } from '../../status/verification-lines.js';
 import type { ClusterView } from '../../access/view.js';
 
@@ -64,13 +64,10 @@ export async function reachVerdict({ look, repair, clock, progress, isRestored }
 export async function awaitReplay({ look, clock, progress }: Omit<VerdictTools, 'repair'>): Promise<ClusterView> {
   const probe = async () => {
     const view = await existing(look);
-    const problems = problemsOf(view);
+    const problems = ownProblemsOf(view);
     if (problems.length === 0) return found(view);
     const facts = view.nodes.map(followFactsOf);
-    if (
-      facts.some((one) => one?.replayed === undefined || one.problem !== undefined) ||
-      sourceProblems(view).length > 0
-    )
+    if (facts.some((one) => one?.replayed === undefined || one.problem !== undefined))
       throw new UserError(problems.join('; '));
     const lagging = facts.flatMap((one) => (one && onlyLags(one) ? [one.replayed] : []));
     return notYet(problems.join('; '), lagging.length === problems.length ? { moving: lagging.join() } : {});

@@ -30,7 +30,7 @@ export interface ReconcileOptions extends Partial<Pick<Run, 'storedBy' | 'isRest
 /**
  * Runs every step. Call it under the cluster's lock, when all declared containers exist and were started.
  *
- * @returns the status, which is healthy
+ * @returns the status, which is healthy but for outsideProblems()
  * @throws UserError when a step fails, or the cluster does not become healthy
  */
 export async function reconcileAll(declaration: Declaration, options: ReconcileOptions): Promise<ClusterView> {

@@ -3,7 +3,7 @@ import { commandName } from '../../../base/commands.mjs';
 import type { Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import { found, waitUntil } from '../../lib/wait.js';
-import { problemsOf } from '../../status/health.js';
+import { ownProblemsOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
 import type { ClusterView } from '../../access/view.js';
 
@@ -22,7 +22,7 @@ export async function settle(
     const view = await look();
     if (view === undefined) throw new UserError('the deploy succeeded but left no container; see its output above');
     if (isCopying(view)) limit = Math.min(clock.now() - start + deadlines.healthy, deadlines.copied);
-    const problems = problemsOf(view);
+    const problems = ownProblemsOf(view);
     return problems.length === 0 ? found(view) : notYetIn(view, problems.join('; '));
   };
   const fix = `see ${commandName('status')} and ${commandName('logs')}`;

@@ -220,7 +220,7 @@ function replay(world: FakeWorld, server: FakeServer, limit = Infinity): void {
 }
 
 function followLines(world: FakeWorld, server: FakeServer): string {
-  const { source, archive, delay, copy, fault, problem, isPaused } = followerOf(server);
+  const { source, archive, delay, copy, fault, problem, notes, isPaused } = followerOf(server);
   const behind = server.wal < world.archive(archive).end ? 'yes' : undefined;
   const serving = { replayed: lsnOf(server.wal), lag: 0, behind, problem, paused: isPaused ? 'yes' : undefined };
   return Object.entries({
@@ -230,7 +230,7 @@ function followLines(world: FakeWorld, server: FakeServer): string {
     copy,
     timeline: server.timeline,
     fault,
-    ...(server.serves && serving),
+    ...(server.serves && { ...serving, ...notes }),
   })
     .map(([name, value]) => (value === undefined ? '' : `follow_${name}=${value}\n`))
     .join('');

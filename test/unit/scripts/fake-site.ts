@@ -36,6 +36,8 @@ interface Follower {
   /** A session for which its replay waits without end. */
   hasReader?: boolean;
   problem?: string;
+  /** What it has read beside the archive. */
+  notes?: { readonly ended?: string; readonly silence?: number };
   fault?: string;
   promotion?: 'ended' | 'seeded';
 }

@@ -65,6 +65,12 @@ describe('maintain', () => {
     expect(sites.world.notes).toContain('west-primary is the only server, so the cluster serves no reads meanwhile');
   });
 
+  it('goes on although the source is dead', async () => {
+    const sites = idleSites();
+    for (const { id } of sites.west.servers) follower(sites.west, id).notes = { silence: 9_000 };
+    expect((await maintainFirst(sites)).seen).toEqual(['stopped', 'running', 'running']);
+  });
+
   it('refuses while another server does not follow', async () => {
     const sites = idleSites();
     follower(sites.west, 2).problem = 'the archive cannot be read';

@@ -7,7 +7,7 @@ import { readStatus } from '../../../../../scripts/status/read-status.js';
 import { remarksOf } from '../../../../../scripts/status/remarks.js';
 import { statusPage } from '../../../../../scripts/status/status-page.js';
 import { newPassword } from '../../../../../scripts/catalog/passwords.js';
-import type { FakeServer, FakeSite } from '../../fake-site.js';
+import { Failure, type FakeServer, type FakeSite } from '../../fake-site.js';
 import { passwords } from '../../fake-site-node.js';
 import type { FakeWorld } from '../../fake-world.js';
 import { grave, twoSites, type TwoSites } from './two-sites.js';
@@ -68,6 +68,39 @@ describe('the status of a standby cluster', () => {
       ready: 'not known',
       problems: saying('could not check what it lacks to take over'),
     });
+  });
+});
+
+describe.each<[string, (server: FakeServer) => unknown, string]>([
+  [
+    'whose archive has ended',
+    ({ follower }) => Object.assign(follower ?? {}, { notes: { ended: 'off' } }),
+    'has ended',
+  ],
+  [
+    'whose source is dead',
+    ({ follower }) => Object.assign(follower ?? {}, { notes: { silence: 900 } }),
+    'no sign of life',
+  ],
+  ['whose own store is away', (server) => (server.lacks = 'backups=it is away'), 'it is away'],
+])('a sound standby cluster %s', (_, arrange, problem) => {
+  function arranged(): TwoSites {
+    const sites = twoSites();
+    sites.west.servers.forEach(arrange);
+    return sites;
+  }
+
+  it('is unhealthy and not ready, and says so once', async () => {
+    const { world, west } = arranged();
+    const { ready, ...said } = await statusOf(world, west);
+    expect(ready).toMatch(/^no /);
+    expect(said).toEqual({ problems: saying(problem), remarks: [] });
+  });
+
+  it.each(['start', 'follow'])('takes %s, with a warning', async (command) => {
+    const { world, west, follow } = arranged();
+    await (command === 'start' ? world.start(west) : follow(west));
+    expect(world.notes.filter((note) => note.includes(problem))).toEqual(saying('warning: '));
   });
 });
 
@@ -151,6 +184,13 @@ describe('a planned promotion', () => {
 });
 
 describe('a forced promotion', () => {
+  it('warns once of an archive that has ended', async () => {
+    const { world, west, promote } = twoSites();
+    for (const { follower } of west.servers) Object.assign(follower ?? {}, { notes: { ended: 'replaced' } });
+    await promote({ force: true });
+    expect(world.notes.filter((note) => note.includes('has ended'))).toEqual(saying('warning: archive east-'));
+  });
+
   it('names all that is missing, and goes on', async () => {
     const { world, west, promote } = twoSites();
     give(west, { dependencies: vector, lacks: 'limit=max_connections = 300' });
@@ -222,6 +262,18 @@ describe('a role with a client certificate', () => {
     verifier = verifierOf('a password');
     await world.hook(west, 'catalog');
     expect(west.server(2).access).not.toContain('client_authority=');
+  });
+
+  it("does not fail the deploy of a standby cluster that lacks its source's new password", async () => {
+    const { world, west } = twoSites(declared);
+    west.rows.push([
+      /./,
+      () => {
+        throw new Failure('password authentication failed for user "postgres"');
+      },
+    ]);
+    await world.hook(west, 'catalog');
+    expect(world.notes).toContainEqual(expect.stringContaining('client certificates wait'));
   });
 
   it('does not fail the deploy of a standby cluster that must be restored again', async () => {
