@@ -55,14 +55,21 @@ export async function readCluster(sources: Sources, reading: Reading = {}): Prom
     Promise.all(containers.map(async (container) => readServer(sources, container, reading))),
   );
   const members = membersOf(read);
-  const known = new Set([...containers.map(({ node }) => node), ...withoutContainer, ...unknown]);
-  const alsoMissing = members.map(({ id }) => id).filter((id) => !known.has(id));
-  const missing = [...withoutContainer, ...unknown, ...alsoMissing].map((id) => {
-    const problem = machines && (machines.find((machine) => machine.id === id) ?? notInHosts(id)).problem;
-    return problem === undefined ? missingNode(prefix, id) : unreachableNode(prefix, id, problem);
-  });
-  const nodes = [...read.map(({ node }) => node), ...missing].sort((a, b) => a.id - b.id);
-  return { prefix, provider, takenAt: new Date().toISOString(), nodes, members, ...(machines && { machines }) };
+  const nodes = read.map(({ node }) => node);
+  const view = { prefix, provider, takenAt: new Date().toISOString(), nodes, members, ...(machines && { machines }) };
+  return withExpected(view, [...withoutContainer, ...unknown, ...members.map(({ id }) => id)]);
+}
+
+/** Adds those of the servers `ids` that have no container, or whose machine does not tell. */
+export function withExpected(view: ClusterView, ids: readonly number[]): ClusterView {
+  const { prefix, machines, nodes } = view;
+  const missing = [...new Set(ids)]
+    .filter((id) => !nodes.some((node) => node.id === id))
+    .map((id) => {
+      const problem = machines && (machines.find((machine) => machine.id === id) ?? notInHosts(id)).problem;
+      return problem === undefined ? missingNode(prefix, id) : unreachableNode(prefix, id, problem);
+    });
+  return { ...view, nodes: [...nodes, ...missing].sort((a, b) => a.id - b.id) };
 }
 
 /** Like readCluster. @throws UserError also when there is no cluster */

@@ -1,6 +1,5 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
 import { addressOf } from '../../cluster/endpoints.js';
-import { majority } from '../../cluster/quorum.js';
 import { readVerification } from '../access/verification-record.js';
 import { readAccessProblems } from './access.js';
 import { readBackups } from './backups.js';
@@ -25,10 +24,10 @@ import { withoutReportSettings } from './report-replicas.js';
 import { readSettingDifferences } from './setting-differences.js';
 import { poolerProblems, readExporters, readPoolers } from './sidecars.js';
 import { readSlots } from './slots.js';
-import { followFactsOf, standbyOf } from './standby.js';
+import { standbyOf } from './standby.js';
+import { withStandbyRecords } from './standby-records.js';
 import { readAll } from './unchecked.js';
 import { readUpgrade } from './upgrade.js';
-import { readSiteIfKnown } from '../access/site.js';
 import type { Sql } from '../access/sql.js';
 import { answeringServers, primaryOf, whyBusy, type ClusterView } from '../access/view.js';
 import { readVersionView } from './version.js';
@@ -55,9 +54,7 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const asksAgain = !isPassive && isSlow && poolerProblems({ ...cluster, poolers: quickly }).length > 0;
   const poolers = asksAgain ? await readPoolers(docker, objects, poolersDeadlines.slow) : quickly;
   // the poolers and the exporter need a primary, which makes their logins
-  const view = isPassive
-    ? { ...cluster, promotionStage: await readPromotionStage(docker, cluster) }
-    : { ...cluster, poolers };
+  const view = isPassive ? await withStandbyRecords(docker, cluster) : { ...cluster, poolers };
   const [exporters, lostServers, details] = await Promise.all([
     readExporters(docker, isPassive ? {} : objects, view),
     readLostServers(docker, objects, view),
@@ -66,16 +63,6 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   // last, because its connections would count among those of the clients
   const tls = await readTlsView(docker, objects, view);
   return { ...view, ...exporters, ...(lostServers.length > 0 && { lostServers }), ...details, tls };
-}
-
-/** The servers show a promotion only once they end their recovery. Reading a stopped one would start a container. */
-async function readPromotionStage(
-  docker: Docker,
-  { prefix, nodes }: ClusterView,
-): Promise<ClusterView['promotionStage']> {
-  if (nodes.filter((node) => followFactsOf(node) !== undefined).length < majority(nodes.length)) return undefined;
-  const stage = (await readSiteIfKnown(prefix, docker)).promotion?.stage;
-  return stage === 'asked' || stage === 'accepted' ? stage : undefined;
 }
 
 /** A server that has just been waited for in vain is not waited for with each detail. */

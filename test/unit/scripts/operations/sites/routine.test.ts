@@ -30,6 +30,15 @@ function follower(site: FakeSite, id: number) {
   return found;
 }
 
+it('the status names a server that is gone with its volume', async () => {
+  const { world, west } = twoSites();
+  Object.assign(west, { servers: west.servers.slice(0, 2) });
+  const view = await world.command(west, readStatus);
+  expect(view && problemsOf(view)).toEqual([
+    expect.stringMatching(/^west-replica2: the container is missing; .* recreates it/),
+  ]);
+});
+
 describe('maintain', () => {
   async function maintainFirst({ world, west }: TwoSites) {
     const seen: string[] = [];
