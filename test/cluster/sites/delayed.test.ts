@@ -11,11 +11,13 @@ vi.setConfig({ testTimeout: 10 * 60_000, hookTimeout: 10 * 60_000 });
 let sites: TwoSites;
 let west: object;
 
+const postgresSettings = { max_connections: 120, max_prepared_transactions: 5 };
+
 const authorityOf = (site: SiteName) =>
   readFileSync(join(sites.app.directory, '.pgraft', sites.prefix(site), 'ca.crt'), 'utf8');
 
 beforeAll(async () => {
-  sites = await TwoSites.open({ nodes: 1, tls: true, roles: { billing: { clientCertificate: true } } });
+  sites = await TwoSites.undeployed({ nodes: 1, tls: true, roles: { billing: { clientCertificate: true } } });
   const port = await sites.app.takePorts();
   west = {
     ...sites.standby('west', { delay: '1h' }),
@@ -23,7 +25,11 @@ beforeAll(async () => {
     reportReplicas: [3],
     pooler: { port, sessionPort: port + 2 },
   };
-  await sites.mustDeploy('east', { postgresSettings: { max_prepared_transactions: 5 } });
+  await sites.mustDeploy('east', { postgresSettings: { max_connections: 120 } });
+  // the copy begins with the oldest backup, and the first one may lack the role
+  await sites.must('east', 'backup', '--new-archive');
+  // only the WAL that waits has this
+  await sites.mustDeploy('east', { postgresSettings });
   await sites.mustDeploy('west', west);
 });
 afterAll(async () => {
@@ -43,7 +49,7 @@ it('admits a role by the client certificate that its source has issued', async (
 
 it('names the limit that it does not declare, in its status and in its metrics', async () => {
   expect(await sites.must('west', 'status')).toMatch(
-    /Ready to take over: no \(limits\)[^]*its source has max_prepared_transactions = 5/,
+    /Ready to take over: no \(limits\)[^]*its source has max_connections = 120/,
   );
   expect(await sites.lacks('west')).toEqual({ libraries: 0, limits: 1, logins: 0, backups: 0 });
 });
@@ -69,7 +75,7 @@ it('is promoted to just before a database and a table were dropped, and has both
   expect([tooEarly.status, tooEarly.output]).toEqual([1, expect.stringContaining('the data is past that time')]);
   // the copy does not declare the limit that the prepared transaction needs
   const { output } = await sites.command('west', 'promote', '--force', '--to', moment);
-  expect(output).toContain('warning: its source has max_prepared_transactions = 5');
+  expect(output).toContain('warning: its source has max_connections = 120');
   expect(output).toMatch(/The last commit[^]*may still accept writes[^]*is promoted, but .*has prepared transactions/);
   await sites.sql('west', "commit prepared 'open'");
   await sites.must('west', 'start');
@@ -87,7 +93,7 @@ it('is promoted to just before a database and a table were dropped, and has both
 });
 
 it('replaces the data of the old site only when that is allowed as Dangerous', async () => {
-  await sites.mustDeploy('east', { ...sites.standby('east'), postgresSettings: { max_prepared_transactions: 5 } });
+  await sites.mustDeploy('east', { ...sites.standby('east'), postgresSettings });
   await sites.sql('east', 'create table only_here ()');
   const refused = await sites.command('east', 'follow');
   expect([refused.status, refused.stderr]).toEqual([3, expect.stringContaining('may hold commits')]);

@@ -102,6 +102,8 @@ describe('promote leaves the source alone', () => {
 it('the status names a declared backup that archives nothing', async () => {
   const server = sites.server('east', 'primary');
   const store = '/var/lib/postgresql/cluster/backup.d/store.conf';
+  // a segment that archive_timeout closed meanwhile would be discarded
+  await sites.archive('east');
   await docker('exec', server, 'mv', store, '/tmp/store.conf');
   const { status, output } = await sites.command('east', 'status');
   await docker('exec', server, 'mv', '/tmp/store.conf', store);
