@@ -18,7 +18,7 @@ import { listArchive } from '../operations/backups/restore-data.js';
 import { buildServer, chooseArchive } from '../operations/backups/restore.js';
 import { openStores } from '../operations/backups/store-files.js';
 import { unsealArchives } from '../operations/backups/unseal-archives.js';
-import { findStandby } from '../operations/sites/find-standby.js';
+import { findStandby, type RecordedStandby } from '../operations/sites/find-standby.js';
 import { backupLines, momentText } from '../status/backup-lines.js';
 import { readBackups } from '../status/backups.js';
 import type { Backup, Backups } from '../access/view-details.js';
@@ -46,9 +46,10 @@ export async function run(): Promise<number> {
   const { prefix } = settings;
   return withLive({ prefix }, async (live) => {
     const fromPrimary = from === undefined ? await askPrimary(live) : undefined;
+    const standby = from === undefined && fromPrimary === undefined ? await findStandby(live) : undefined;
     const { backups, summary } =
       fromPrimary ??
-      (from === undefined ? await askSource(live) : undefined) ??
+      (standby && (await askSource(live, standby))) ??
       (await askStore(live, await withAppSettings(settings, ['backup', ...imageSettings])));
     if (json) {
       console.log(JSON.stringify(backups, undefined, 2));
@@ -56,6 +57,10 @@ export async function run(): Promise<number> {
     }
     const lines = backups.made.map(backupLine);
     console.log([...lines, ...(lines.length === 0 ? [] : ['']), ...summary].join('\n'));
+    if (standby !== undefined) {
+      const { source, archive } = standby.site.following;
+      console.log(`Cluster ${prefix} follows archive ${archive.name} of cluster ${source}.`);
+    }
     const { unanswered } = await pullArchives(live);
     if (unanswered !== undefined) console.error(`warning: older archives may be missing: ${unanswered.message}`);
     const older = readArchives(prefix).filter(({ closed }) => closed === true);
@@ -86,21 +91,17 @@ async function askPrimary(live: Live) {
   return { backups, summary: backupLines(view, backups), container: primary.container };
 }
 
-/** @returns undefined unless it is a standby cluster */
-async function askSource(live: Live) {
-  const standby = await findStandby(live);
-  if (standby === undefined) return undefined;
-  const { prefix, server } = standby.cluster;
-  const { source, archive } = standby.site.following;
+/** @returns undefined if the standby cluster has archives of its own, because `restore` reads those */
+async function askSource(live: Live, { cluster: { prefix, server }, site }: RecordedStandby) {
+  await pullArchives(live);
+  if (readArchives(prefix).length > 0) return undefined;
+  const { source, archive } = site.following;
   const backups = await withCancellation(async ({ end }) => listArchive({ archive, prefix, server, end }));
-  const none = backups.made.length > 0 ? '' : `, which has no backups in ${storeText(archive, source)}`;
-  return {
-    backups,
-    summary: [
-      `Cluster ${prefix} follows archive ${archive.name} of cluster ${source}${none}.`,
-      `Its own backups begin with ${commandName('promote')}.`,
-    ],
-  };
+  const found =
+    backups.made.length > 0
+      ? `These are the backups of cluster ${source}`
+      : `Cluster ${source} has no backups in ${storeText(archive, source)}`;
+  return { backups, summary: [`${found}; those of cluster ${prefix} begin with ${commandName('promote')}.`] };
 }
 
 async function askStore(live: Live, settings: ClusterSettings) {

@@ -142,6 +142,15 @@ describe('backups', () => {
     );
     expect(status).toBe(0);
   });
+
+  it('lists its own on a former primary, as restore reads those', async () => {
+    const sites = twoSites();
+    await sites.promote();
+    await sites.follow(sites.east);
+    const { status, output } = await type({ ...sites, west: sites.east }, backups);
+    expect(output).toMatch(new RegExp(`Archive ${sites.archive} was read[^]*follows archive west-`));
+    expect(status).toBe(0);
+  });
 });
 
 describe('verify', () => {
