@@ -62,6 +62,7 @@ export function takeoverLine(view: ClusterView): string {
   const names = [...new Set(lacksOf(view).map(({ name }) => name))];
   if (names.length > 0) return `Ready to take over: no (${names.join(', ')})`;
   const isKnown =
+    nodes.some((node) => followFactsOf(node)?.silence !== undefined) &&
     missing !== undefined &&
     takeover.filter(({ isUnsupported }) => !isUnsupported).length === nodes.length &&
     takeover.some(({ backups }) => backups !== undefined) &&
@@ -98,7 +99,7 @@ function loginLack(role: string): string {
   );
 }
 
-function storeLacks({ backups }: TakeoverFacts): string[] {
+export function storeLacks({ backups }: Pick<TakeoverFacts, 'backups'>): string[] {
   return typeof backups === 'object' ? [`it could make no backups after a promotion: ${backups.problem}`] : [];
 }
 

@@ -14,7 +14,7 @@ import { storeOf } from '../../state/archives.js';
 import { readMissing } from '../../status/dependencies.js';
 import { readTakeover } from '../../status/read-takeover.js';
 import { followFactsOf } from '../../status/standby.js';
-import { takeoverProblems, takeoverRemarks } from '../../status/takeover.js';
+import { storeLacks, takeoverProblems, takeoverRemarks } from '../../status/takeover.js';
 import { readAll, uncheckedRemarks } from '../../status/unchecked.js';
 import { archiveLines } from '../backups/backup-settings.js';
 import type { Run } from '../shared/step.js';
@@ -29,16 +29,27 @@ interface Candidate {
 /** Milliseconds. Clients have no site while a forced promotion waits. */
 const deadlines = { planned: 60_000, forced: 10_000, measure: 120_000 };
 
-/** Call it once the servers have caught up. It warns of the lesser lacks. @throws UserError; nothing was changed */
+/** Call it once the servers have caught up. It warns of the lesser lacks. @throws UserError */
 export async function expectReady(candidate: Candidate): Promise<void> {
   const view = await readReadiness(candidate, 'planned');
   const unread = (view.unchecked ?? []).filter(({ detail }) => detail === 'missing');
-  const refusals = [...takeoverProblems(view), ...uncheckedRemarks({ ...view, unchecked: unread }, [])];
+  expectNone([...takeoverProblems(view), ...uncheckedRemarks({ ...view, unchecked: unread }, [])], candidate);
+  warn(warningsOf(view), candidate.report);
+}
+
+/** The refusal that no WAL decides. Call it before the catch-up, which uses a delay up and ends readers. @throws UserError */
+export async function expectOwnStore(candidate: Candidate): Promise<void> {
+  const trials = candidate.cluster.nodes.map(async ({ container }) =>
+    storeLacks({ backups: await tryOwnStore(container, candidate, deadlines.planned) }),
+  );
+  expectNone([...new Set((await Promise.all(trials)).flat())], candidate);
+}
+
+function expectNone(refusals: readonly string[], { cluster, following }: Candidate): void {
   if (refusals.length > 0)
     throw new UserError(
-      `cluster ${view.prefix} cannot take over, so cluster ${candidate.following.source} was not demoted: ${refusals.join('; ')}`,
+      `cluster ${cluster.prefix} cannot take over, so cluster ${following.source} was not demoted: ${refusals.join('; ')}`,
     );
-  warn(warningsOf(view), candidate.report);
 }
 
 /** For `--force`, which nothing on the list stops. */

@@ -13,7 +13,7 @@ import { isRefusal, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
 import { askFollower, catchUp, comparePositions, FaultyFollowerError } from './catch-up.js';
-import { expectReady, warnOfLacks } from './check-takeover.js';
+import { expectOwnStore, expectReady, warnOfLacks } from './check-takeover.js';
 import type { Asker, WalPosition } from './demotion.js';
 import { endBlockingReaders } from './end-readers.js';
 import { sendSource } from './followers.js';
@@ -76,6 +76,7 @@ export async function preparePlanned(target: Target, ask: AskSource): Promise<Pr
     isBegun ? majority(cluster.nodes.length) : cluster.nodes.length,
     () => isBegun,
   );
+  if (!isBegun) await expectOwnStore(target);
   await (isBegun ? inheritOrWarn : inheritSecrets)(target, servers);
   await endDelay(servers, target);
   const from = isBegun

@@ -230,7 +230,7 @@ function followLines(world: FakeWorld, server: FakeServer): string {
     copy,
     timeline: server.timeline,
     fault,
-    ...(server.serves && { ...serving, ...notes }),
+    ...(server.serves && { ...serving, ...(notes ?? { silence: 0 }) }),
   })
     .map(([name, value]) => (value === undefined ? '' : `follow_${name}=${value}\n`))
     .join('');

@@ -55,6 +55,12 @@ describe('the status of a standby cluster', () => {
     expect(await statusOf(world, west)).toEqual({ ready: 'no (archive)', problems: saying('east-2'), remarks: [] });
   });
 
+  it('does not say yes while the source has given no sign of life', async () => {
+    const { world, west } = twoSites();
+    for (const { follower } of west.servers) Object.assign(follower ?? {}, { notes: {} });
+    expect(await statusOf(world, west)).toEqual({ ready: 'not known', problems: [], remarks: [] });
+  });
+
   it('does not say yes for a server that is down', async () => {
     const { world, west } = twoSites();
     west.server(3).condition = 'stopped';
@@ -142,6 +148,14 @@ describe('a planned promotion', () => {
   it("demotes nothing if this checkout lacks the store's certificate", async () => {
     const backup = { s3: { bucket: 'other', endpoint: 's3.example.com', certificate: 'no-such.pem' } };
     await expect(twoSites({ backup }).promote()).rejects.toThrow(/was not demoted: .*no-such.pem/);
+  });
+
+  it('leaves the WAL of a delayed copy waiting if its store is unusable', async () => {
+    const { world, west, promote } = twoSites({ standbyOf: { cluster: 'east', delay: '1h' } });
+    const before = west.servers.map(({ wal }) => wal);
+    world.fail(/try-backups/, 'denied');
+    await expect(promote()).rejects.toThrow(/was not demoted: .*denied/);
+    expect(west.servers.map(({ wal }) => wal)).toEqual(before);
   });
 
   it('gives a refused copy its delay back', async () => {
