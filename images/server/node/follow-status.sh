@@ -42,7 +42,7 @@ read_follow_status() {
   facts[problem]="$problem"
   case "$problem" in
     'WAL segment '*) facts[code]='bad-segment' ;;
-    'the archive '*) facts[code]='store-unread' ;;
+    'the archive '*) facts[code]='store-unread' facts[silence]='' ;; # it would not see a newer sign of life
   esac
 }
 

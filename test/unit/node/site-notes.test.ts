@@ -30,6 +30,11 @@ describe('a source', () => {
     expect(store.get('ended')).toBe(note);
   });
 
+  it('notes its destroy', () => {
+    expect(node.command(['end-archive', 'destroyed']).status).toBe(0);
+    expect(store.get('ended')).toBe('destroyed\n');
+  });
+
   it('leaves its archive although the store takes no note', () => {
     store.fail();
     expect(node.command(['backup-settings']).status).toBe(0);
@@ -88,6 +93,15 @@ describe("a standby cluster's server", () => {
     facts();
     store.fail();
     expect(facts()?.ended).toBe('off');
+  });
+
+  it('takes no source for silent while it cannot read the store itself', () => {
+    store.put('alive', '\n', 700);
+    facts();
+    store.fail();
+    node.write('var/run/postgresql/follow/obstacle', 'the archive cannot be read\n');
+    const read = facts();
+    expect([read?.code, read?.silence]).toEqual(['store-unread', undefined]);
   });
 
   it('heeds no note of another archive', () => {
