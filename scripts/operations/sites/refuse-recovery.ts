@@ -20,14 +20,14 @@ function refusal(prefix: string, state: string): UserError {
 /** @throws UserError */
 export async function refusePassiveSite(live: Live): Promise<void> {
   const { prefix, docker } = live;
-  const { following, promotion, demotion } = await readSiteIfKnown(prefix, docker);
+  const { following, promotion, demotion, fenced } = await readSiteIfKnown(prefix, docker);
   // such a group has no primary if its first server is lost
   const hasFormed = promotion?.stage === 'accepted' && promotion.donor !== undefined && (await haveAllJoined(live));
   if (following !== undefined && !hasFormed) throw refusal(prefix, `a standby of cluster ${following.source}`);
   if (demotion !== undefined) throw refusal(prefix, `demoted in favour of cluster ${demotion.target}`);
-  // one is enough: it may be all that is left of the cluster
-  const [fenced] = (await findFenced(live)).fenced;
-  if (fenced !== undefined) throw new UserError(`nothing was changed: ${fenced} is fenced; ${afterFence}`);
+  // only the records have the marks of stopped servers. Of those that run, one is enough: it may be all that is left
+  const [marked] = fenced === undefined ? (await findFenced(live)).fenced : [`cluster ${prefix}`];
+  if (marked !== undefined) throw new UserError(`nothing was changed: ${marked} is fenced; ${afterFence}`);
 }
 
 /** Those that still follow could form a second group. */

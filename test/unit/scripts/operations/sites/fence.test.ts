@@ -101,6 +101,16 @@ describe('a fenced cluster', () => {
     await expect(world.command(east, refusePassiveSite)).rejects.toThrow('is fenced');
   });
 
+  it('is not recovered from a server that has missed the fence, while those with the mark are stopped', async () => {
+    const sites = twoSites();
+    const { world, east } = sites;
+    east.server(3).condition = 'stopped';
+    await sites.promote(fencing);
+    world.storeFiles.delete(`${sites.archive}.fenced`);
+    for (const { id } of east.servers) east.server(id).condition = id === 3 ? 'running' : 'stopped';
+    await expect(world.command(east, refusePassiveSite)).rejects.toThrow('cluster east is fenced');
+  });
+
   it('gives its data up only as Dangerous, and is not stopped by that fence after the way back', async () => {
     const sites = await fencedSites();
     const { east } = sites;
