@@ -16,7 +16,8 @@ export function deadArchiveProblem(prefix: string, facts: readonly FollowFacts[]
   const noted = facts.find(({ ended }) => ended !== undefined);
   // that is a step of this cluster's own promotion, and the archive has every commit
   if (noted?.ended === 'demoted' && noted.successor === prefix) return undefined;
-  if (noted !== undefined) return `archive ${noted.archive} has ended: cluster ${noted.source} ${endingText(noted)}`;
+  if (noted !== undefined)
+    return `archive ${noted.archive} has ended: cluster ${noted.source} ${endingText(noted, prefix)}`;
   const silence = silenceOf(facts);
   if (silence === undefined || silence <= silenceLimit) return undefined;
   return (
@@ -37,7 +38,12 @@ function silenceOf(facts: readonly FollowFacts[]): number | undefined {
   return known.length === 0 ? undefined : Math.min(...known);
 }
 
-function endingText({ ended = '', successor = '' }: FollowFacts): string {
+function endingText({ ended = '', successor = '' }: FollowFacts, prefix: string): string {
+  // this cluster has taken over, and has lost or given up that data since
+  const own = `this cluster, whose own backups have the commits since; ${commandName('restore')} reaches them`;
+  if (successor === prefix && ended === 'follows') return `has become a standby of ${own}`;
+  if (successor === prefix && ended === 'fenced')
+    return `is fenced by an earlier promotion of ${own}. To go on without them, run ${commandName('promote', '--unfence')} for the source`;
   const follow = commandName('follow');
   const turn = `name that in standbyOf, deploy, and run ${commandName('follow', '--again')}`;
   switch (ended) {

@@ -58,6 +58,8 @@ it.each<[Partial<FollowFacts>, RegExp]>([
   [{ ended: 'replaced', successor: 'east-2' }, /^archive east-1 has ended: .* archive east-2 now.*standbyOf.s3/],
   [{ ended: 'demoted', successor: 'north' }, /has ended: cluster east is demoted in favour of cluster north/],
   [{ ended: 'follows', successor: 'north' }, /has become a standby of cluster north/],
+  [{ ended: 'fenced', successor: 'pgraft' }, /by an earlier promotion of this cluster.*restore.*--unfence/],
+  [{ ended: 'follows', successor: 'pgraft' }, /a standby of this cluster.*restore/],
   [{ ended: 'off' }, /has turned its backups off/],
   [{ ended: 'destroyed' }, /was destroyed; .*promote -- --force/],
   [{ ended: 'of-a-later-version' }, /has ended: .*cannot read/],
