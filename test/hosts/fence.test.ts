@@ -53,6 +53,15 @@ afterAll(async () => {
   for (const one of [east, west]) await one.close();
 });
 
+it('maintain --all --reboot boots the machine of the standby cluster', async () => {
+  const [output] = await Promise.all([
+    west.must('maintain', '--all', '--reboot'),
+    rig.host(4).rebootWhenAsked(commandDeadline),
+  ]);
+  expect(output).toContain('follows its source again');
+  expect(await west.must('status')).toContain('Cluster is healthy');
+});
+
 it('with the store away, a source that was not replaced starts and fails over', async () => {
   await setStore('away');
   await TestHost.powerOff(eastHosts);

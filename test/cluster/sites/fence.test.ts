@@ -84,3 +84,11 @@ it('it is promoted back, and the fence of its former archive does not stop it', 
   await sites.awaitAnswer('east', 'select pg_is_in_recovery()', 'f');
   expect(await isFenced()).toBe(false);
 });
+
+it('the standby cluster of a destroyed source says so', async () => {
+  await sites.must('west', 'follow');
+  await sites.remove('east');
+  await docker('exec', sites.server('west', 'primary'), 'sh', '-c', 'echo survey | pgraft-node follow poll');
+  await sites.awaitStatus('west', 'was destroyed');
+  expect((await sites.command('west', 'status')).status).toBe(1);
+});

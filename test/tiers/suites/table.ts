@@ -64,8 +64,8 @@ export const suites: readonly Suite[] = [
       'hosts/upgrade',
     ],
   },
-  { name: 'sites', tests: inside('cluster/sites', 'every-command failovers fence interrupted last-copy move') },
-  { name: 'site-routine', tests: ['cluster/sites/routine'] },
+  { name: 'sites', tests: inside('cluster/sites', 'every-command failovers interrupted last-copy move') },
+  { name: 'site-routine', tests: inside('cluster/sites', 'fence routine') },
   {
     name: 'postgres-18',
     version: 18,
