@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { commandName } from '../../base/commands.mjs';
 import { openDocker } from '../access/docker.js';
 import { writeIdentity } from '../access/identity.js';
-import { onlyReading, withOneReading } from '../lib/one-reading.js';
+import { readOnlyPass } from '../lib/one-reading.js';
 import { mendState } from '../operations/adoption/mended-state.js';
 import { findGap } from '../operations/adoption/take-in.js';
 import { withHookVariables } from '../operations/checks/plan-review.js';
@@ -47,8 +47,7 @@ export async function resumeStack(
     const isVouchedFor = command === 'adopt' && (namedPrefix() ?? prefix) === prefix;
     await withHookVariables(planned, async () => {
       const docker = openDocker();
-      const look = async () =>
-        withOneReading(async () => onlyReading(async () => findGap(cluster, plan, docker, isVouchedFor)));
+      const look = async () => readOnlyPass(async () => findGap(cluster, plan, docker, isVouchedFor));
       const { mending: isDue, needsAdopt = false } = await look();
       if (needsAdopt) result.unproven.push(prefix);
       if (isDue === undefined) return;

@@ -1,6 +1,6 @@
 /** Reviews every stack of the user's own app that has a cluster, in its code or in its state. */
-import * as z from 'zod';
 import { isRefusal, messageOf, orUndefined, UserError } from '../lib/errors.js';
+import { prefixesWith, stateSchema } from '../operations/checks/stack-state.js';
 import { besideOthers } from '../plan/limits.js';
 import { withoutCredentials } from '../plan/redact.js';
 import type { Review } from '../plan/review.js';
@@ -93,22 +93,15 @@ async function stacksWithClusters(app: App): Promise<{ stacks: readonly Stack[];
   );
 }
 
-const state = z.object({ resources: z.array(z.object({ instances: z.array(z.unknown()) })) });
-/** The hooks by which clustersIn() knows a cluster. */
-const anchor = z.object({
-  attributes: z.object({
-    input: z.object({ value: z.object({ hook: z.enum(['guard', 'teardown']), prefix: z.string() }) }),
-  }),
-});
-
 async function prefixesInState({ terraform, env }: App, stack: Stack): Promise<string[]> {
   const call = { terraform, stack, env, limit: lookLimit };
   await runTerraform(['init', '-input=false', '-no-color', '-lock=false'], call);
   // `state pull` takes none of the user's arguments
   const text = await runTerraform(['state', 'pull'], { ...call, env: { ...env, TF_CLI_ARGS: '' } });
   if (text.trim() === '') return [];
-  const pulled = orUndefined(() => state.parse(JSON.parse(text)));
+  const pulled = orUndefined(() => stateSchema.parse(JSON.parse(text)));
   if (pulled === undefined) throw new UserError(`${terraform} state pull of stack ${stack.name} has printed no state`);
-  const instances = pulled.resources.flatMap((resource) => resource.instances);
-  return instances.flatMap((instance) => anchor.safeParse(instance).data?.attributes.input.value.prefix ?? []);
+  const resources = pulled.resources.flatMap(({ instances }) => instances.map(({ attributes }) => attributes));
+  // the hooks by which clustersIn() knows a cluster
+  return prefixesWith(['guard', 'teardown'], resources);
 }

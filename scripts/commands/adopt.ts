@@ -5,6 +5,7 @@ import { isAboutApp } from '../app/find-cluster.js';
 import { NotInAppError, withAppPlan, type AppPlan } from '../app/plan-app.js';
 import { openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
+import { onlyForOwnApp } from '../lib/own-stack.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { enter } from '../operations/entry/enter.js';
@@ -23,8 +24,7 @@ export const command = openCommand('adopt')
 
 export async function run(): Promise<number> {
   const { stack } = command.opts<{ readonly stack?: string }>();
-  if (stack !== undefined && !isAboutApp(stack))
-    throw new UserError('--stack is for a CDKTF app of your own, and this cluster is standalone; leave it out');
+  if (stack !== undefined && !isAboutApp(stack)) throw onlyForOwnApp('--stack');
   const isInApp =
     stack !== undefined || (isAboutApp() && !(await hasStandaloneServers(loadSettings(projectDirectory).prefix)));
   if (!isInApp) return adoptStandalone();

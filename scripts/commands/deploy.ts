@@ -9,6 +9,7 @@ import { withAppPlan, type AppPlan } from '../app/plan-app.js';
 import { openCommand } from '../lib/command-line.js';
 import { InterruptedError, UserError } from '../lib/errors.js';
 import { runToCompletion } from '../lib/interruption.js';
+import { onlyForOwnApp } from '../lib/own-stack.js';
 import { projectDirectory } from '../lib/paths.js';
 import { hasColours } from '../lib/progress.js';
 import { openReport } from '../lib/report.js';
@@ -54,7 +55,7 @@ export async function run(): Promise<number> {
   try {
     if (isAboutApp(stack)) await withAppPlan({ stack, purpose: 'deploy' }, deployApp);
     else if (stack === undefined) await deployStandalone();
-    else throw new UserError('--stack is for a CDKTF app of your own, and this cluster is standalone; leave it out');
+    else throw onlyForOwnApp('--stack');
     return 0;
   } catch (error) {
     if (!(error instanceof StoppedError)) throw error;

@@ -10,6 +10,7 @@ import { reviewStacks, type StackFailure } from '../app/review-stacks.js';
 import { openCommand } from '../lib/command-line.js';
 import { explain } from '../lib/command.js';
 import { messageOf, UserError } from '../lib/errors.js';
+import { onlyForOwnApp } from '../lib/own-stack.js';
 import { projectDirectory } from '../lib/paths.js';
 import { lineReport } from '../lib/report.js';
 import { knownSecrets } from '../state/secrets.js';
@@ -59,10 +60,7 @@ export async function run(): Promise<number> {
 
 async function reviewStandalone(): Promise<number> {
   const { json = false, stack, stateOnly = false } = command.opts<Options>();
-  if (stack !== undefined || stateOnly) {
-    const flag = stateOnly ? '--state-only' : '--stack';
-    throw new UserError(`${flag} is for a CDKTF app of your own, and this cluster is standalone; leave it out`);
-  }
+  if (stack !== undefined || stateOnly) throw onlyForOwnApp(stateOnly ? '--state-only' : '--stack');
   const settings = loadSettings(projectDirectory);
   const current = await catchUpForPlan(settings, { docker: openDocker(), report: lineReport(console.error) });
   const { review, raw } = await planReview(current);

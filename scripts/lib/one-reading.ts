@@ -34,6 +34,11 @@ export async function onlyReading<T>(work: () => Promise<T>): Promise<T> {
   return within({ isReading: true }, work);
 }
 
+/** A pass that changes nothing of the cluster. */
+export async function readOnlyPass<T>(work: () => Promise<T>): Promise<T> {
+  return withOneReading(async () => onlyReading(work));
+}
+
 /** For `work` that destroys, or that watches another process: each of its questions is asked. */
 export async function afresh<T>(work: () => Promise<T>): Promise<T> {
   return within({ isShared: false }, work);

@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { commandName } from '../../base/commands.mjs';
 import { isOwnApp, rememberedSettingsPath } from '../../cluster/settings/load.js';
 import { statePath } from '../../cluster/state-path.js';
+import { UserError } from './errors.js';
 import { projectDirectory } from './paths.js';
 
 /** Deploys a user's stack. Unlike cdktf, it is installed, and finds the cluster's stack among several. */
@@ -27,4 +28,9 @@ export function seemsInOwnStack(prefix: string): boolean {
 /** The command that has Terraform create what is missing. */
 export function creatingCommand(prefix: string): string {
   return seemsInOwnStack(prefix) ? stackDeploy : commandName('start');
+}
+
+/** The refusal of a flag that a standalone cluster has no use for. */
+export function onlyForOwnApp(flag: string): UserError {
+  return new UserError(`${flag} is for a CDKTF app of your own, and this cluster is standalone; leave it out`);
 }

@@ -23,7 +23,7 @@ import type { MarkerVerdict } from '../../plan/marker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
 import { requestedRestore } from '../backups/pending-restore.js';
 import type { PendingDeploy } from './pending-deploy.js';
-import { objectsAmong, pullResources } from './stack-state.js';
+import { objectsAmong, prefixesWith, pullResources } from './stack-state.js';
 import type { Managed } from './unmanaged.js';
 import type { RuleFindings } from './walk-rules.js';
 
@@ -106,15 +106,12 @@ export async function pullMarker(cluster: HookCluster): Promise<Marker | undefin
 }
 
 const storedObject = z.object({ id: z.string(), name: z.string() });
-const storedGuard = z.object({
-  input: z.object({ value: z.object({ hook: z.literal('guard'), prefix: z.string() }) }),
-});
 
 /** For a hook. @returns undefined if the saved state has nothing of the cluster yet, as early in its first deploy */
 export async function pullManaged(cluster: HookCluster): Promise<Managed | undefined> {
   const { prefix } = cluster;
   const resources = await pullForHook();
-  if (!resources.some((one) => storedGuard.safeParse(one).data?.input.value.prefix === prefix)) return undefined;
+  if (!prefixesWith(['guard'], resources).includes(prefix)) return undefined;
   // not by label, which a container that was taken in may lack until Terraform has read it
   const objects = resources.flatMap((one) => storedObject.safeParse(one).data ?? []);
   const hasNetwork = objects.some(({ name }) => name === cluster.network);

@@ -28,7 +28,7 @@ import { knownSecrets } from '../../state/secrets.js';
 import { $ } from '../../lib/shell.js';
 import { findTerraform, refreshesWhatItForgets } from '../../lib/terraform.js';
 import { planDirectory, planStack } from '../../lib/terraform-plan.js';
-import { onlyReading, withOneReading } from '../../lib/one-reading.js';
+import { readOnlyPass } from '../../lib/one-reading.js';
 import { answeringObjects, openDocker } from '../../access/docker.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
 import { withLive } from '../../access/open.js';
@@ -68,11 +68,7 @@ import { checkVersion } from './version-check.js';
 
 /** @throws UserError when no plan can be made */
 export async function planReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
-  return inOneReading(async () => planAndReview(settings));
-}
-
-async function inOneReading<T>(work: () => Promise<T>): Promise<T> {
-  return withOneReading(async () => onlyReading(work));
+  return readOnlyPass(async () => planAndReview(settings));
 }
 
 async function planAndReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
@@ -135,7 +131,7 @@ export async function reviewsOf(
   // one at a time, because the home and the engine are variables of this process
   for (const planned of clusters) {
     await withHookVariables(planned, async () => {
-      all.reviews.push(await inOneReading(async () => reviewOf(planned, beside, options)));
+      all.reviews.push(await readOnlyPass(async () => reviewOf(planned, beside, options)));
       all.secrets.push(...knownSecrets(planned.prefix));
     });
   }

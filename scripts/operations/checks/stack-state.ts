@@ -1,5 +1,6 @@
 /** The clusters' Docker objects in the state of a user's stack, on any backend. */
 import * as z from 'zod';
+import type { HookName } from '../../../cluster/hooks.js';
 import { clusterLabel } from '../../../cluster/topology.js';
 import { systemClock } from '../../lib/clock.js';
 import { $, outcomeOf } from '../../lib/shell.js';
@@ -18,8 +19,9 @@ const deadlines = { command: 30_000, state: 60_000 };
 const emptyReadings = 5;
 
 const instance = z.object({ attributes: z.unknown().optional() });
-const stateSchema = z.object({ resources: z.array(z.object({ instances: z.array(instance) })) });
+export const stateSchema = z.object({ resources: z.array(z.object({ instances: z.array(instance) })) });
 const labelled = z.object({ id: z.string(), labels: z.array(z.object({ label: z.string(), value: z.string() })) });
+const storedHook = z.object({ input: z.object({ value: z.object({ hook: z.string(), prefix: z.string() }) }) });
 
 /**
  * Asks Terraform, which knows the backend.
@@ -54,4 +56,11 @@ export function objectsAmong(resources: readonly unknown[]): StateObject[] {
     .flatMap(({ id, labels }) =>
       labels.filter(({ label }) => label === clusterLabel).map(({ value: cluster }) => ({ cluster, id })),
     );
+}
+
+/** The prefixes of the clusters that have one of `hooks`. @param resources the attributes of each, from a state */
+export function prefixesWith(hooks: readonly HookName[], resources: readonly unknown[]): string[] {
+  return resources
+    .flatMap((attributes) => storedHook.safeParse(attributes).data?.input.value ?? [])
+    .flatMap(({ hook, prefix }) => (hooks.some((one) => one === hook) ? prefix : []));
 }

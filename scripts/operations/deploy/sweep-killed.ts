@@ -7,7 +7,6 @@ import { isFirstDeployUnfinished, openDeployRecord, type DeployRecord } from '..
 import { UserError } from '../../lib/errors.js';
 import { findUnmanaged, listObjects, type NamedObject } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { required } from '../../lib/shell.js';
 import { deployedIds, expectOwnStates } from '../../state/terraform-state.js';
 import { found, waitUntil } from '../../lib/wait.js';
 import { afresh } from '../../lib/one-reading.js';
@@ -19,8 +18,10 @@ import { isMember } from '../members/departure.js';
 import { otherMembers, whyNotStoppable } from '../members/roll-plan.js';
 import { dockerOn } from '../../access/engine.js';
 import { onTheirEngines, openEngines, type Engines } from '../../access/engines.js';
+import { removeLeftover } from './remove-leftover.js';
 
 const deadlines = { spared: 60_000 };
+const retry = 'deploy again';
 
 /**
  * The caller holds the operation lock, and no Terraform may be working on this cluster.
@@ -44,7 +45,7 @@ export async function sweepKilledDeploy(
   const leftovers = isLast ? await leftoversOf(prefix, unmanaged, record, docker) : [];
   for (const { name, id } of leftovers) {
     await afresh(async () => stopContainer(name));
-    await remove({ name, id }, { force: false }, docker);
+    await removeLeftover({ name, id }, docker, { force: false, retry });
   }
   // for a new cluster, the Guard hook creates the record
   if (record.read() !== undefined || (await deployedIds(clusterState(prefix))).size > 0) {
@@ -66,7 +67,7 @@ export async function sweepBeforeTeardown(
   record: DeployRecord = openDeployRecord(prefix),
 ): Promise<void> {
   const leftovers = await leftoversOf(prefix, await unmanagedContainers(prefix, docker), record, docker);
-  for (const leftover of leftovers) await remove(leftover, { force: true }, docker);
+  for (const leftover of leftovers) await removeLeftover(leftover, docker, { force: true, retry });
   await Promise.all(docker.engines.map(async (engine) => removeTemporaryServers(engine, prefix)));
   record.forget();
 }
@@ -107,16 +108,6 @@ async function hasOwnNetwork(prefix: string, docker: Engines): Promise<boolean> 
   return (await listObjects(docker)).some(
     ({ kind, cluster, id }) => kind === 'network' && cluster === prefix && deployed.has(id),
   );
-}
-
-async function remove(
-  { name, id }: Pick<NamedObject, 'name' | 'id'>,
-  options: { readonly force: boolean },
-  docker: Engines,
-): Promise<void> {
-  const engine = docker.engineOf(name);
-  const outcome = await engine.remove('container', [id], options);
-  required(outcome, `docker container rm ${name}`, `see ${dockerOn(engine)} ps --all, then deploy again`);
 }
 
 /** Stops a container once the others are healthy, as the Roll hook would. A leader switches over as it stops. */

@@ -5,16 +5,16 @@
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { volumeName } from '../../../cluster/topology.js';
 import { answeringObjects, openDocker, type Docker } from '../../access/docker.js';
-import { dockerOn } from '../../access/engine.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
 import { openReport } from '../../lib/report.js';
-import { required } from '../../lib/shell.js';
-import type { NamedObject } from '../../preflight/guards.js';
 import { archiveBeforeTeardown } from '../backups/make-backup.js';
 import { pullManaged } from '../checks/marker-check.js';
 import { findUnmanagedIn, unprovenText } from '../checks/unmanaged.js';
 import { deployedRaftAddress } from '../members/departure.js';
 import { awaitReplacement } from './await-replacement.js';
+import { removeLeftover } from './remove-leftover.js';
+
+const removal = { force: true, retry: 'run this again' };
 
 /**
  * Call it where Terraform has not created the container of server `node` in this run. The server goes as in a roll, and
@@ -40,7 +40,7 @@ export async function removeUnmanagedServer(cluster: HookCluster, node: number):
   const raftAddress = deployedRaftAddress(cluster.nodes.find(({ id }) => id === node)?.raftAddress ?? '', server);
   await awaitReplacement({ hook: 'roll', prefix, node, container, containerId, present: 'yes', raftAddress }, cluster);
   await docker.stop([container]);
-  await remove(leftover, docker);
+  await removeLeftover(leftover, docker, removal);
   return true;
 }
 
@@ -58,14 +58,8 @@ export async function sweepOwnStack(cluster: HookCluster, docker: Docker): Promi
   if (cluster.backup !== undefined && cluster.nodes.some(({ id }) => used.includes(volumeName(cluster.prefix, id))))
     await archiveBeforeTeardown(cluster.prefix, openReport());
   const rest = own.filter(({ kind, name }) => kind === 'network' || (kind === 'volume' && used.includes(name)));
-  for (const object of containers) await remove(object, docker);
+  for (const object of containers) await removeLeftover(object, docker, removal);
   // Terraform may not have removed the containers that use them yet
   for (const { kind, id, machine } of rest)
     await docker.engines.find((engine) => engine.machine?.id === machine?.id)?.remove(kind, [id]);
-}
-
-async function remove({ name, id }: NamedObject, docker: Docker): Promise<void> {
-  const engine = docker.engineOf(name);
-  const outcome = await engine.remove('container', [id], { force: true });
-  required(outcome, `docker container rm ${name}`, `see ${dockerOn(engine)} ps --all, then run this again`);
 }
