@@ -64,20 +64,12 @@ export async function findGap(
   const identity = held && (managed.marker ?? (isOwn ? held : randomUUID()));
   if (identity !== held && !isVouchedFor) return {};
   const lacksSomething = taken.length + refused.length > 0 || identity !== held;
-  const isUnfinished = lacksSomething || wasInterrupted(plan, records?.get(declarationRecord));
-  if (!isUnfinished && !(isDone(plan, 'join') && (await lacksMember(cluster)))) return {};
+  if (!lacksSomething && !(await isUnfinished(cluster, plan, records?.get(declarationRecord)))) return {};
   const found = await docker.objects(prefix);
   await expectDescribed(cluster, found);
   const stopped = stoppedAmong(objects, found);
-  const isLeftAlone = (id: string) =>
-    [...plan.resources.values()].some((one) => one.before?.['id'] === id && one.action === 'none');
-  const lacksRoll = found.containers.some(
-    ({ node }) =>
-      plan.resources.get(`docker_container.${nodeName(node)}`)?.action === 'replace' &&
-      plan.resources.get(hookAddress('roll', node))?.before === undefined,
-  );
   const lacksMarker = identity !== undefined && managed.marker === undefined;
-  if (!(lacksSomething || lacksMarker || lacksRoll || isDone(plan, 'join') || stopped.some(isLeftAlone))) return {};
+  if (!lacksSomething && !lacksMarker && resumesByItself(plan, found, stopped)) return {};
   const mending = { prefix, objects, containers: found.containers, taken, stopped, identity };
   return { mending, ...(identity !== held && { newIdentity: identity }) };
 }
@@ -95,6 +87,28 @@ function withoutBareVolumes(
   if (isGuarded && all.every(({ kind }) => kind === 'volume')) return [];
   const used = [...nodes.map(({ volume }) => volume), ...all.flatMap(({ made }) => made?.uses ?? [])];
   return all.filter(({ kind, name }) => kind !== 'volume' || used.includes(name));
+}
+
+/** Whether the last deploy has left work undone, although the state has every object. */
+async function isUnfinished(
+  cluster: HookCluster,
+  plan: TerraformPlan,
+  applied: Declaration | undefined,
+): Promise<boolean> {
+  return wasInterrupted(plan, applied) || (isDone(plan, 'join') && (await lacksMember(cluster)));
+}
+
+/** Whether the plan as it is runs Join, has a Roll for each server that it replaces, and leaves no container stopped. */
+function resumesByItself(plan: TerraformPlan, { containers }: ClusterObjects, stopped: readonly string[]): boolean {
+  const { resources } = plan;
+  const lacksRoll = containers.some(
+    ({ node }) =>
+      resources.get(`docker_container.${nodeName(node)}`)?.action === 'replace' &&
+      resources.get(hookAddress('roll', node))?.before === undefined,
+  );
+  const isLeftAlone = (id: string) =>
+    [...resources.values()].some((one) => one.before?.['id'] === id && one.action === 'none');
+  return !isDone(plan, 'join') && !lacksRoll && !stopped.some(isLeftAlone);
 }
 
 /** Version is the first to leave the state and the last to enter it. But a kill may come before any state is saved. */

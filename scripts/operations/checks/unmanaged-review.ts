@@ -28,17 +28,18 @@ export async function reviewUnmanaged(cluster: HookCluster, plan: TerraformPlan,
       ? { ...node, causes: [{ setting: 'the state lacks its container' }] }
       : node,
   );
+  const result = {
+    changes: { ...changes, nodes },
+    ...(blocking.length > 0 && { refusals: [...refusals, foreign ?? unprovenText(cluster.prefix, blocking)] }),
+  };
+  if (made.length === 0) return result;
   const remark = `The state lacks ${listed(made)}, which a deploy of this stack has made. ${commandName('deploy')} takes that in, and then plans again.`;
   const undeclared = made
     .filter(({ kind }) => kind === 'container')
     .filter((one) => inTheWay(cluster, [one]).length === 0);
+  if (undeclared.length === 0) return { ...result, remarks: [...remarks, remark] };
   const removal = `The code does not declare ${listed(undeclared)}, so the deploy then removes that, and a server's volume with it.`;
   // a plan without changes shows no warnings
-  const [warned, remarked] = undeclared.length === 0 ? [[], []] : changes.any ? [[removal], []] : [[], [removal]];
-  return {
-    ...(warned.length > 0 && { warnings: [...warnings, ...warned] }),
-    changes: { ...changes, nodes },
-    ...(blocking.length > 0 && { refusals: [...refusals, foreign ?? unprovenText(cluster.prefix, blocking)] }),
-    ...(made.length > 0 && { remarks: [...remarks, remark, ...remarked] }),
-  };
+  if (!changes.any) return { ...result, remarks: [...remarks, remark, removal] };
+  return { ...result, remarks: [...remarks, remark], warnings: [...warnings, removal] };
 }

@@ -382,6 +382,16 @@ describe('reviewUnmanaged', () => {
     });
   });
 
+  it('warns that an undeclared server is removed, or remarks on it if the plan has no changes', async () => {
+    having([...whole, server(4), data(4)]);
+    const review = async (any: boolean) =>
+      reviewUnmanaged(local, planWith(allBut(), finished), { ...said, changes: { ...said.changes, any } });
+    const remark: unknown = expect.stringContaining(`The state lacks container ${server(4).name}`);
+    const removal: unknown = expect.stringContaining(`The code does not declare container ${server(4).name}`);
+    expect(await review(true)).toMatchObject({ remarks: ['earlier', remark], warnings: [removal] });
+    expect(await review(false)).toEqual({ changes: { nodes, any: false }, remarks: ['earlier', remark, removal] });
+  });
+
   it('refuses what is unproven and in the way, and names adopt', async () => {
     const plan = planWith([], { guard: {} });
     expect((await reviewUnmanaged(local, plan, said)).refusals).toBeUndefined();
