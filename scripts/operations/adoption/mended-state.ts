@@ -82,14 +82,14 @@ export function mendState(pulled: string, planJson: string, mending: Mending): s
 
 /** Every deploy replaces or creates a hook. */
 function isPlannedFrom(resources: readonly Stored[], plan: Plan): boolean {
-  return managedIn(plan, 'terraform_data').every(({ address, previous_address: previous = address, change }) => {
+  return declaredIn(plan, 'terraform_data').every(({ address, previous_address: previous = address, change }) => {
     const stored = resources.find((one) => isOfRoot(one) && addressOf(one) === previous);
     return stored?.instances[0]?.attributes?.id === change.before?.['id'];
   });
 }
 
 /** The declared resources of the root module, without data sources and those that have several instances. */
-function managedIn({ resource_changes: all }: Plan, type: string): Planned[] {
+function declaredIn({ resource_changes: all }: Plan, type: string): Planned[] {
   return all.filter((one) => one.type === type && one.address === addressOf(one) && one.change.after);
 }
 
@@ -112,7 +112,7 @@ function withTaint(resource: Stored, { prefix, stopped }: Mending): Stored {
 }
 
 function objectEntries(plan: Plan, mending: Mending): StateResource[] {
-  const wanted = ['container', 'volume', 'network'].flatMap((kind) => managedIn(plan, `docker_${kind}`));
+  const wanted = ['container', 'volume', 'network'].flatMap((kind) => declaredIn(plan, `docker_${kind}`));
   const declared = rebuildResources(plan, wanted, { objects: mending.taken, containers: mending.containers });
   return mending.taken.map((object) => {
     const entry = declared.find(({ instances: [{ attributes }] }) => attributes['id'] === object.id);
@@ -135,7 +135,7 @@ function objectEntries(plan: Plan, mending: Mending): StateResource[] {
 /** For what reverted code no longer declares. Terraform reads the rest from Docker, and then removes it in order. */
 function undeclaredEntry(plan: Plan, { kind, name, id, machine }: NamedObject, { prefix }: Mending): StateResource {
   const type = `docker_${kind}`;
-  const sibling = managedIn(plan, type).find((one) => isPartOf(prefix, String(one.change.after?.['name'])));
+  const sibling = declaredIn(plan, type).find((one) => isPartOf(prefix, String(one.change.after?.['name'])));
   if (sibling === undefined) throw new Error(`the plan declares no ${kind} of cluster ${prefix}`);
   const key = plan.configuration.root_module.resources.find((one) => one.address === sibling.address);
   const alias = machine ? onMachine(`${prefix}-machine`, machine.id) : key?.provider_config_key?.split('.')[1];
@@ -167,7 +167,7 @@ function undeclaredEntry(plan: Plan, { kind, name, id, machine }: NamedObject, {
 /** Terraform runs a missing create hook by itself. It would skip a missing destroy hook, and Guard would refuse. */
 function hookEntries(plan: Plan, mending: Mending): StateResource[] {
   const { prefix, objects, containers, identity } = mending;
-  const wanted = managedIn(plan, 'terraform_data').filter(
+  const wanted = declaredIn(plan, 'terraform_data').filter(
     (one) => field(one.change.after ?? undefined, 'prefix') === prefix && isLacking(one, mending),
   );
   return rebuildResources(plan, wanted, { objects, containers, identity }).map((entry) => {

@@ -2,29 +2,17 @@
  * Compares the marker of a Terraform state with the servers, for the hooks and the review. Terraform's plan has refused
  * missing volumes before; this finds those that are empty, or another cluster's.
  */
-import { existsSync, realpathSync } from 'node:fs';
-import { resolve } from 'node:path';
-import * as z from 'zod';
-import { hookDirectoryVariable, type HookCluster } from '../../../cluster/hook-input.js';
-import {
-  lossText,
-  markerInput,
-  otherClusterText,
-  unmarkedText,
-  type Marker,
-  type MarkerPart,
-} from '../../../cluster/marker.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { lossText, otherClusterText, unmarkedText, type Marker } from '../../../cluster/marker.js';
 import type { Docker } from '../../access/docker.js';
 import { readIdentity, writeIdentity } from '../../access/identity.js';
 import { ifMajority, RecordsUnansweredError } from '../../access/server-records.js';
 import { UserError } from '../../lib/errors.js';
-import { describeProcess } from '../../lib/processes.mjs';
 import type { MarkerVerdict } from '../../plan/marker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
 import { requestedRestore } from '../backups/pending-restore.js';
 import type { PendingDeploy } from './pending-deploy.js';
-import { objectsAmong, prefixesWith, pullResources } from './stack-state.js';
-import type { Managed } from './unmanaged.js';
+import { pullMarker } from './stack-state.js';
 import type { RuleFindings } from './walk-rules.js';
 
 /** Read-only. @throws UnreachableError */
@@ -92,51 +80,4 @@ export async function refuseOtherCluster(cluster: HookCluster, docker: Docker): 
   const marker = await pullMarker(cluster);
   if (marker !== undefined && marker.id !== found)
     throw new UserError(`no server was removed: ${otherClusterText(cluster, found, marker.id)}`);
-}
-
-const storedPart = z.object({ id: z.string(), input: z.object({ value: markerInput }) });
-
-/**
- * For a hook. Terraform's graph cannot hand it the marker, which follows Join, so it reads the state.
- *
- * @returns undefined if the cluster has not formed, or a release has deployed it last
- */
-export async function pullMarker(cluster: HookCluster): Promise<Marker | undefined> {
-  return markerAmong(cluster, await pullForHook());
-}
-
-const storedObject = z.object({ id: z.string(), name: z.string() });
-
-/** For a hook. @returns undefined if the saved state has nothing of the cluster yet, as early in its first deploy */
-export async function pullManaged(cluster: HookCluster): Promise<Managed | undefined> {
-  const { prefix } = cluster;
-  const resources = await pullForHook();
-  if (!prefixesWith(['guard'], resources).includes(prefix)) return undefined;
-  // not by label, which a container that was taken in may lack until Terraform has read it
-  const objects = resources.flatMap((one) => storedObject.safeParse(one).data ?? []);
-  const hasNetwork = objects.some(({ name }) => name === cluster.network);
-  return { ids: objects.map(({ id }) => id), marker: markerAmong(cluster, resources)?.id, hasNetwork };
-}
-
-async function pullForHook(): Promise<unknown[]> {
-  const directory = process.env[hookDirectoryVariable];
-  const fix = 'only the state tells whether the servers are its own; run this again when it can be read';
-  return directory === undefined ? [] : pullResources(callingTerraform(), resolve(directory), fix);
-}
-
-function markerAmong({ prefix, beginEmpty }: HookCluster, resources: readonly unknown[]): Marker | undefined {
-  const parts = resources.flatMap((attributes) => storedPart.safeParse(attributes).data ?? []);
-  const find = (part: MarkerPart) =>
-    parts.find(({ input: { value } }) => value.prefix === prefix && value.part === part);
-  const marker = find('marker');
-  const isUsedUp = find('begin-empty')?.input.value.reason === beginEmpty;
-  const objects = objectsAmong(resources).flatMap(({ cluster, id }) => (cluster === prefix ? id : []));
-  return marker && { id: marker.id, mayBeginEmpty: beginEmpty !== undefined && !isUsedUp, objects };
-}
-
-/** Its command line may have a relative path. See run.mjs for the arguments. */
-function callingTerraform(): string {
-  const pid = Number(process.argv[3]);
-  const link = `/proc/${pid}/exe`;
-  return existsSync(link) ? realpathSync(link) : (describeProcess(pid)?.command[0] ?? 'terraform');
 }

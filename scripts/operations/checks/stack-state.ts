@@ -1,10 +1,16 @@
-/** The clusters' Docker objects in the state of a user's stack, on any backend. */
+/** Reads what a stack's state has of its clusters, on any backend: their Docker objects, hooks and markers. */
+import { existsSync, realpathSync } from 'node:fs';
+import { resolve } from 'node:path';
 import * as z from 'zod';
+import { hookDirectoryVariable, type HookCluster } from '../../../cluster/hook-input.js';
 import type { HookName } from '../../../cluster/hooks.js';
+import { markerInput, type Marker, type MarkerPart } from '../../../cluster/marker.js';
 import { clusterLabel } from '../../../cluster/topology.js';
 import { systemClock } from '../../lib/clock.js';
+import { describeProcess } from '../../lib/processes.mjs';
 import { $, outcomeOf } from '../../lib/shell.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
+import type { Managed } from './unmanaged.js';
 
 export interface StateObject {
   /** The prefix in its label. */
@@ -34,7 +40,7 @@ export async function pullObjects(terraform: string, cwd: string, fix: string): 
 }
 
 /** The attributes of every resource. See pullObjects(). */
-export async function pullResources(terraform: string, cwd: string, fix: string): Promise<unknown[]> {
+async function pullResources(terraform: string, cwd: string, fix: string): Promise<unknown[]> {
   // the user's arguments are meant for the apply
   const limited = $({ cwd, env: { ...process.env, TF_CLI_ARGS: '' }, timeout: deadlines.command, input: '' });
   let empty = 0;
@@ -63,4 +69,51 @@ export function prefixesWith(hooks: readonly HookName[], resources: readonly unk
   return resources
     .flatMap((attributes) => storedHook.safeParse(attributes).data?.input.value ?? [])
     .flatMap(({ hook, prefix }) => (hooks.some((one) => one === hook) ? prefix : []));
+}
+
+const storedPart = z.object({ id: z.string(), input: z.object({ value: markerInput }) });
+
+/**
+ * For a hook. Terraform's graph cannot hand it the marker, which follows Join, so it reads the state.
+ *
+ * @returns undefined if the cluster has not formed, or a release has deployed it last
+ */
+export async function pullMarker(cluster: HookCluster): Promise<Marker | undefined> {
+  return markerAmong(cluster, await pullForHook());
+}
+
+const storedObject = z.object({ id: z.string(), name: z.string() });
+
+/** For a hook. @returns undefined if the saved state has nothing of the cluster yet, as early in its first deploy */
+export async function pullManaged(cluster: HookCluster): Promise<Managed | undefined> {
+  const { prefix } = cluster;
+  const resources = await pullForHook();
+  if (!prefixesWith(['guard'], resources).includes(prefix)) return undefined;
+  // not by label, which a container that was taken in may lack until Terraform has read it
+  const objects = resources.flatMap((one) => storedObject.safeParse(one).data ?? []);
+  const hasNetwork = objects.some(({ name }) => name === cluster.network);
+  return { ids: objects.map(({ id }) => id), marker: markerAmong(cluster, resources)?.id, hasNetwork };
+}
+
+async function pullForHook(): Promise<unknown[]> {
+  const directory = process.env[hookDirectoryVariable];
+  const fix = 'only the state tells whether the servers are its own; run this again when it can be read';
+  return directory === undefined ? [] : pullResources(callingTerraform(), resolve(directory), fix);
+}
+
+function markerAmong({ prefix, beginEmpty }: HookCluster, resources: readonly unknown[]): Marker | undefined {
+  const parts = resources.flatMap((attributes) => storedPart.safeParse(attributes).data ?? []);
+  const find = (part: MarkerPart) =>
+    parts.find(({ input: { value } }) => value.prefix === prefix && value.part === part);
+  const marker = find('marker');
+  const isUsedUp = find('begin-empty')?.input.value.reason === beginEmpty;
+  const objects = objectsAmong(resources).flatMap(({ cluster, id }) => (cluster === prefix ? id : []));
+  return marker && { id: marker.id, mayBeginEmpty: beginEmpty !== undefined && !isUsedUp, objects };
+}
+
+/** Its command line may have a relative path. See run.mjs for the arguments. */
+function callingTerraform(): string {
+  const pid = Number(process.argv[3]);
+  const link = `/proc/${pid}/exe`;
+  return existsSync(link) ? realpathSync(link) : (describeProcess(pid)?.command[0] ?? 'terraform');
 }

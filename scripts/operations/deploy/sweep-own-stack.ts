@@ -8,7 +8,7 @@ import { answeringObjects, openDocker, type Docker } from '../../access/docker.j
 import { isRefusal, UserError } from '../../lib/errors.js';
 import { openReport } from '../../lib/report.js';
 import { archiveBeforeTeardown } from '../backups/make-backup.js';
-import { pullManaged } from '../checks/marker-check.js';
+import { pullManaged } from '../checks/stack-state.js';
 import { findUnmanagedIn, unprovenText } from '../checks/unmanaged.js';
 import { deployedRaftAddress } from '../members/departure.js';
 import { awaitReplacement } from './await-replacement.js';

@@ -57,7 +57,7 @@ vi.mock('../../../../../scripts/access/server-records.js', async (original) => {
 vi.mock('../../../../../scripts/access/open.js', () => ({
   withLive: async () => Promise.resolve({ members: world.members.map((id) => ({ id })) }),
 }));
-vi.mock('../../../../../scripts/operations/checks/marker-check.js', () => ({
+vi.mock('../../../../../scripts/operations/checks/stack-state.js', () => ({
   pullManaged: async () =>
     world.managed instanceof Error ? Promise.reject(world.managed) : Promise.resolve(world.managed),
 }));
