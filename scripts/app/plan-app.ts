@@ -111,8 +111,8 @@ export async function withStackPlan<T>(
     const resumed =
       writes && !lacksDocker
         ? await resumeStack(first.json, purpose, { terraform, stack, env }, directory)
-        : { isMended: false, unproven: [] };
-    const { text, json } = resumed.isMended ? await makePlan() : first;
+        : { isRepaired: false, unproven: [] };
+    const { text, json } = resumed.isRepaired ? await makePlan() : first;
     const unrefreshed = unreachable ?? (isBlind ? 'OpenTofu would ask the lost machine' : undefined);
     const { reviews, secrets } = await reviewsOf(json, { stateOnly, unrefreshed });
     const others = otherChangesIn(json);

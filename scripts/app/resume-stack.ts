@@ -5,7 +5,7 @@ import { commandName } from '../../base/commands.mjs';
 import { openDocker } from '../access/docker.js';
 import { writeIdentity } from '../access/identity.js';
 import { readOnlyPass } from '../lib/one-reading.js';
-import { mendState } from '../operations/adoption/mended-state.js';
+import { repairState } from '../operations/adoption/repaired-state.js';
 import { findGap } from '../operations/adoption/take-in.js';
 import { withHookVariables } from '../operations/checks/plan-review.js';
 import { withMachines } from '../operations/machines/lock.js';
@@ -18,7 +18,7 @@ import { runTerraform, type TerraformCall } from './run-terraform.js';
 
 export interface Resumption {
   /** The state has changed, so the plan is out of date. */
-  readonly isMended: boolean;
+  readonly isRepaired: boolean;
   /** The prefixes of the clusters that only `adopt` takes in. */
   readonly unproven: readonly string[];
 }
@@ -36,7 +36,7 @@ export async function resumeStack(
   call: TerraformCall,
   directory: string,
 ): Promise<Resumption> {
-  const result = { isMended: false, unproven: [] as string[] };
+  const result = { isRepaired: false, unproven: [] as string[] };
   // the subcommands of `state` take none of the user's arguments
   const ofState = { ...call, env: { ...call.env, TF_CLI_ARGS: '' } };
   for (const planned of clustersIn(json)) {
@@ -48,22 +48,22 @@ export async function resumeStack(
     await withHookVariables(planned, async () => {
       const docker = openDocker();
       const look = async () => readOnlyPass(async () => findGap(cluster, plan, docker, isVouchedFor));
-      const { mending: isDue, needsAdopt = false } = await look();
+      const { repair: isDue, needsAdopt = false } = await look();
       if (needsAdopt) result.unproven.push(prefix);
       if (isDue === undefined) return;
       // what another operator's deploy is creating looks the same
       await withMachines(prefix, commandName(command), async () => {
         await refuseNewerCluster(prefix, docker);
         const pulled = await runTerraform(['state', 'pull'], ofState);
-        const { mending, newIdentity } = await look();
-        if (mending === undefined) return;
-        const file = join(directory, 'mended.tfstate');
-        writeFileSync(file, mendState(pulled, json, mending), { mode: 0o600 });
+        const { repair, newIdentity } = await look();
+        if (repair === undefined) return;
+        const file = join(directory, 'repaired.tfstate');
+        writeFileSync(file, repairState(pulled, json, repair), { mode: 0o600 });
         // in the other order, a kill in between would leave a state that the servers refuse
         if (newIdentity !== undefined) await writeIdentity(prefix, newIdentity, docker);
         await runTerraform(['state', 'push', file], { ...ofState, locks: true });
-        result.isMended = true;
-        const { taken } = mending;
+        result.isRepaired = true;
+        const { taken } = repair;
         console.log(
           taken.length === 0
             ? `The Terraform state of stack ${call.stack.name} lags behind cluster ${prefix}, so the last steps of a deploy are repeated.\n`

@@ -36,10 +36,10 @@ export async function run(): Promise<number> {
   }
 }
 
-function showAdopted({ stack, unreachable, isMended, reviews, secrets }: AppPlan): number {
+function showAdopted({ stack, unreachable, isRepaired, reviews, secrets }: AppPlan): number {
   if (unreachable !== undefined) throw new UserError(`nothing was changed: ${unreachable}`);
   for (const review of reviews) console.log(`${withoutSecrets(reviewText(review), secrets)}\n`);
-  if (!isMended)
+  if (!isRepaired)
     throw new UserError(
       `nothing was changed: there is nothing to take into the state of stack ${stack.name}; the review above says what ${commandName('deploy')} would do`,
     );

@@ -21,12 +21,12 @@ import {
   type UnmanagedObject,
 } from '../checks/unmanaged.js';
 import { declarationRecord } from '../shared/declaration.js';
-import type { Mending } from './mended-state.js';
+import type { Repair } from './repaired-state.js';
 
 export interface Gap {
   /** Undefined if the state can be planned from as it is, or must not be changed. */
-  readonly mending?: Mending;
-  /** For the servers, before the state is mended. @default - they keep theirs */
+  readonly repair?: Repair;
+  /** For the servers, before the state is repaired. @default - they keep theirs */
   readonly newIdentity?: string | undefined;
   /** A deploy is refused, and `adopt` would end that. @default false */
   readonly needsAdopt?: boolean;
@@ -70,8 +70,8 @@ export async function findGap(
   const stopped = stoppedAmong(objects, found);
   const lacksMarker = identity !== undefined && managed.marker === undefined;
   if (!lacksSomething && !lacksMarker && resumesByItself(plan, found, stopped)) return {};
-  const mending = { prefix, objects, containers: found.containers, taken, stopped, identity };
-  return { mending, ...(identity !== held && { newIdentity: identity }) };
+  const repair = { prefix, objects, containers: found.containers, taken, stopped, identity };
+  return { repair, ...(identity !== held && { newIdentity: identity }) };
 }
 
 function isDone({ resources }: TerraformPlan, hook: 'guard' | 'join'): boolean {

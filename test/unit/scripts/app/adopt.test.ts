@@ -7,7 +7,7 @@ const usual = {
   hasApp: true,
   hasStandaloneServers: false,
   isDeclared: true,
-  isMended: true,
+  isRepaired: true,
   unreachable: undefined as string | undefined,
 };
 const world = vi.hoisted(() => ({ planned: [] as object[] }) as typeof usual & { planned: object[] });
@@ -41,7 +41,7 @@ beforeEach(() => {
 it.each([
   [{}, undefined],
   [{ hasStandaloneServers: true }, 'platform'],
-])("mends the state of the app's stack with %j and --stack %s", async (given, stack) => {
+])("repairs the state of the app's stack with %j and --stack %s", async (given, stack) => {
   expect(await adopt(given, stack)).toBe(0);
   expect(world.planned).toEqual([{ stack, purpose: 'adopt' }]);
 });
@@ -56,7 +56,7 @@ it.each([{ hasApp: false }, { hasStandaloneServers: true }, { isDeclared: false 
 
 it.each([
   [{ hasApp: false }, '--stack is for a CDKTF app of your own'],
-  [{ isMended: false }, 'there is nothing to take into the state of stack platform'],
+  [{ isRepaired: false }, 'there is nothing to take into the state of stack platform'],
   [{ unreachable: 'Docker does not answer' }, 'nothing was changed: Docker does not answer'],
 ])('fails with --stack and %j', async (given, message) => {
   await expect(adopt(given, 'platform')).rejects.toThrow(message);

@@ -236,27 +236,27 @@ describe('findGap', () => {
   });
 
   it('takes a proven container, with its declared variables only', async () => {
-    const { mending } = await findGap(local, planWith(allBut('id-2'), finished), having(whole), false);
-    expect(mending?.taken).toMatchObject([{ id: 'id-2', made: { environment: ['PGRAFT_NODE_ID=1'] } }]);
+    const { repair } = await findGap(local, planWith(allBut('id-2'), finished), having(whole), false);
+    expect(repair?.taken).toMatchObject([{ id: 'id-2', made: { environment: ['PGRAFT_NODE_ID=1'] } }]);
   });
 
   it('takes an undeclared volume only with its server', async () => {
-    const { mending } = await findGap(local, planWith(allBut(), finished), having([...grown, data(5)]), false);
-    expect(namesOf(mending?.taken)).toEqual(namesOf([server(4), data(4)]));
+    const { repair } = await findGap(local, planWith(allBut(), finished), having([...grown, data(5)]), false);
+    expect(namesOf(repair?.taken)).toEqual(namesOf([server(4), data(4)]));
     expect(await findGap(local, planWith(allBut(), finished), having([...whole, data(4)]), false)).toEqual({});
   });
 
   it('takes what is unproven only if the user vouches for it', async () => {
     expect(await findGap(local, planWith([], {}), having(whole), false)).toEqual({ needsAdopt: true });
-    expect((await findGap(local, planWith([], {}), having(whole), true)).mending?.taken).toHaveLength(whole.length);
+    expect((await findGap(local, planWith([], {}), having(whole), true)).repair?.taken).toHaveLength(whole.length);
   });
 
   it('gives the servers a new id when a lost state adopts them, and keeps it in a first deploy that is resumed', async () => {
     const adopted = await findGap(local, planWith([], {}), having(whole), true);
     expect(adopted.newIdentity).toMatch(/^[\da-f-]{36}$/);
-    expect(adopted.mending?.identity).toBe(adopted.newIdentity);
+    expect(adopted.repair?.identity).toBe(adopted.newIdentity);
     const resumed = await findGap(local, planWith(allBut(), { guard: {} }), having(whole), false);
-    expect([resumed.mending?.identity, resumed.newIdentity]).toEqual(['ours', undefined]);
+    expect([resumed.repair?.identity, resumed.newIdentity]).toEqual(['ours', undefined]);
   });
 
   it('takes back by adopt, and only so, what another stack has adopted', async () => {
@@ -267,7 +267,7 @@ describe('findGap', () => {
 
   it('gets adopt past Guard if only an undeclared volume is left, and leaves that volume', async () => {
     world.records = {};
-    expect((await findGap(local, planWith([], {}), having([data(4)]), true)).mending?.taken).toEqual([]);
+    expect((await findGap(local, planWith([], {}), having([data(4)]), true)).repair?.taken).toEqual([]);
   });
 
   it('neither advises adopt for the cluster of another marker, nor takes it', async () => {
@@ -278,18 +278,18 @@ describe('findGap', () => {
 
   it('repeats the last hooks, and replaces a stopped server, if Version has not run', async () => {
     const docker = having(whole.map((one) => (one.node === 2 ? { ...one, status: 'created' } : one)));
-    const { mending } = await findGap(local, planWith(allBut(), unfinished), docker, false);
-    expect(mending).toMatchObject({ taken: [], stopped: ['id-2'] });
+    const { repair } = await findGap(local, planWith(allBut(), unfinished), docker, false);
+    expect(repair).toMatchObject({ taken: [], stopped: ['id-2'] });
   });
 
   it('repeats them if the servers have another declaration than the state', async () => {
     world.records = { declaration: { cluster: { ...local, protectData: true } } };
-    expect((await findGap(local, planWith(allBut(), finished), having(whole), false)).mending?.taken).toEqual([]);
+    expect((await findGap(local, planWith(allBut(), finished), having(whole), false)).repair?.taken).toEqual([]);
   });
 
   it('repeats them if a declared server has left the group, of which the state knows nothing', async () => {
     world.members = [1, 2];
-    expect((await findGap(local, planWith(allBut(), finished), having(whole), false)).mending?.taken).toEqual([]);
+    expect((await findGap(local, planWith(allBut(), finished), having(whole), false)).repair?.taken).toEqual([]);
   });
 
   it('leaves a machine that is no member to adopt', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { mendState, type Mending } from '../../../../../scripts/operations/adoption/mended-state.js';
+import { repairState, type Repair } from '../../../../../scripts/operations/adoption/repaired-state.js';
 import type { UnmanagedObject } from '../../../../../scripts/operations/checks/unmanaged.js';
 import { threeMachines } from '../../fake-machines.js';
 import { container } from '../../fakes.js';
@@ -62,10 +62,10 @@ function object(kind: UnmanagedObject['kind'], name: string, id = name): Unmanag
   return { kind, name, id, cluster: 'pgraft' };
 }
 
-function mend(resources: readonly object[] | undefined, changes: readonly Change[], mending: Partial<Mending> = {}) {
+function repair(resources: readonly object[] | undefined, changes: readonly Change[], given: Partial<Repair> = {}) {
   const pulled = resources && { version: 4, serial: 7, lineage: 'ours', outputs: { a: { value: 1 } }, resources };
-  const whole = { prefix: 'pgraft', objects: mending.taken ?? [], containers: [], taken: [], stopped: [], ...mending };
-  const state = JSON.parse(mendState(pulled ? JSON.stringify(pulled) : '', planOf(changes), whole)) as {
+  const whole = { prefix: 'pgraft', objects: given.taken ?? [], containers: [], taken: [], stopped: [], ...given };
+  const state = JSON.parse(repairState(pulled ? JSON.stringify(pulled) : '', planOf(changes), whole)) as {
     readonly resources: readonly Entry[];
   };
   const addressOf = ({ type, name }: Entry) => `${type}.${name}`;
@@ -97,7 +97,7 @@ describe('any state', () => {
       stored('docker_container.pgraft-primary', 'b', { module: 'module.app' }),
       stored('docker_container.pgraft-primary', 'c', { mode: 'data' }),
     ];
-    const { state } = mend(others, [primary], server);
+    const { state } = repair(others, [primary], server);
     expect(state).toMatchObject({ serial: 8, lineage: 'ours', outputs: { a: { value: 1 } } });
     expect(state.resources.slice(0, -1)).toEqual(others);
   });
@@ -109,7 +109,7 @@ describe('any state', () => {
       stored('docker_container.pgraft-primary', 'id-1'),
       stored('docker_container.pgraft-replica1', 'id-2'),
     ];
-    expect(mend(resources, [], { stopped: ['id-2'] }).tainted).toEqual([
+    expect(repair(resources, [], { stopped: ['id-2'] }).tainted).toEqual([
       'terraform_data.pgraft-join',
       'terraform_data.pgraft-version',
       'docker_container.pgraft-replica1',
@@ -127,7 +127,7 @@ describe('a state that is wholly lost', () => {
   const taken = [...server.taken, object('volume', 'pgraft-primary-data'), object('network', 'pgraft-network', 'net')];
 
   it('gets the objects, Guard and the destroy hooks, and leaves the other hooks to the deploy', () => {
-    expect(mend(undefined, [primary, volume, network, ...hooks], { ...server, taken }).addresses).toEqual([
+    expect(repair(undefined, [primary, volume, network, ...hooks], { ...server, taken }).addresses).toEqual([
       primary.address,
       network.address,
       volume.address,
@@ -137,7 +137,7 @@ describe('a state that is wholly lost', () => {
 
   it('has the network where the cluster declares it, not where a data source reads it', () => {
     const read = { ...network, address: 'data.docker_network.shared', more: { mode: 'data' } };
-    const { addresses } = mend(undefined, [read, network], { taken: [object('network', 'pgraft-network', 'net')] });
+    const { addresses } = repair(undefined, [read, network], { taken: [object('network', 'pgraft-network', 'net')] });
     expect(addresses).toEqual([network.address]);
   });
 });
@@ -148,20 +148,20 @@ describe('a state that lags behind a roll', () => {
 
   it('is left alone if another run has changed it since the plan', () => {
     const newer = [stored(primary.address, 'old'), stored(roll.address, 'newer')];
-    expect(() => mend(newer, [primary, roll], server)).toThrow('another run has changed the Terraform state');
+    expect(() => repair(newer, [primary, roll], server)).toThrow('another run has changed the Terraform state');
   });
 
   it("gets the servers' marker if it has none", () => {
     const marker = { address: 'terraform_data.pgraft-marker', after: { input: { part: 'marker', prefix: 'pgraft' } } };
-    expect(mend([], [marker], { identity: 'theirs' }).at(marker.address)?.instances).toMatchObject([
+    expect(repair([], [marker], { identity: 'theirs' }).at(marker.address)?.instances).toMatchObject([
       { attributes: { id: 'theirs' } },
     ]);
-    expect(mend([], [marker]).addresses).toEqual([]);
+    expect(repair([], [marker]).addresses).toEqual([]);
   });
 
   it('gets the container as it is, so that a reverted edit replaces it', () => {
     const containers = [container(1, { image: 'actual', definition: 'actual' })];
-    const { at, addresses } = mend(resources, [primary, roll], { ...server, containers });
+    const { at, addresses } = repair(resources, [primary, roll], { ...server, containers });
     expect(addresses).toEqual([primary.address, roll.address]);
     expect(at(primary.address)?.instances).toMatchObject([
       { attributes: { id: 'id-1', image: 'actual', labels: [{ value: 'actual' }] } },
@@ -170,7 +170,7 @@ describe('a state that lags behind a roll', () => {
 
   it('gets a Roll for that container, with the Raft port in use', () => {
     const containers = [container(1, { environment: ['PGRAFT_LISTEN_ADDRESS=0.0.0.0:7001'] })];
-    expect(mend(resources, [primary, roll], { ...server, containers }).at(roll.address)?.instances).toMatchObject([
+    expect(repair(resources, [primary, roll], { ...server, containers }).at(roll.address)?.instances).toMatchObject([
       {
         attributes: {
           input: { value: { containerId: 'id-1', present: 'yes', raftAddress: 'pgraft-primary:7001' } },
@@ -182,12 +182,14 @@ describe('a state that lags behind a roll', () => {
 
   it('keeps no entry at the address of a release', () => {
     const moved = { ...primary, more: { previous_address: 'docker_container.db_primary' } };
-    expect(mend([stored('docker_container.db_primary', 'old')], [moved], server).addresses).toEqual([primary.address]);
+    expect(repair([stored('docker_container.db_primary', 'old')], [moved], server).addresses).toEqual([
+      primary.address,
+    ]);
   });
 
   it('gets the declared attributes of a container on a machine of hosts, so that it is not replaced again', () => {
     const taken = server.taken.map((one) => ({ ...one, machine: threeMachines[0] }));
-    const { at } = mend(resources, [{ ...primary, alias: 'pgraft-machine-1' }], { ...server, taken });
+    const { at } = repair(resources, [{ ...primary, alias: 'pgraft-machine-1' }], { ...server, taken });
     expect(at(primary.address)).toMatchObject({
       provider: `provider["${docker}"].pgraft-machine-1`,
       instances: [{ attributes: { id: 'id-1', image: 'declared', destroy_grace_seconds: 60 } }],
@@ -205,7 +207,7 @@ describe('a state that lacks a growth which the code has reverted', () => {
   const [added, data] = ['docker_container.pgraft-replica1', 'docker_volume.pgraft-replica1_data'];
 
   it('has the server leave before its container and then its volume are deleted', () => {
-    const { at } = mend(
+    const { at } = repair(
       hooks.map(({ address }) => stored(address)),
       [primary, volume, ...hooks],
       grown,
@@ -227,7 +229,7 @@ describe('a state that lacks a growth which the code has reverted', () => {
       [{ address: 'docker_container.pgraft-eu-primary', after: { name: 'pgraft-eu-primary' }, alias: 'europe' }],
     ],
   ])("gives the server its cluster's provider, %s", (_, others) => {
-    const { at } = mend([], [...others, { ...primary, alias: 'home' }, volume], grown);
+    const { at } = repair([], [...others, { ...primary, alias: 'home' }, volume], grown);
     expect(at(added)?.provider).toBe(`provider["${docker}"].home`);
   });
 });

@@ -17,7 +17,7 @@ import {
   type StateResource,
 } from './rebuilt-state.js';
 
-export interface Mending {
+export interface Repair {
   readonly prefix: string;
   /** All of the cluster's objects, and its servers among them. */
   readonly objects: readonly NamedObject[];
@@ -65,17 +65,17 @@ type Stored = z.infer<typeof stateSchema>['resources'][number];
  * @returns the text for `terraform state push`
  * @throws UserError when another run has changed the state since that plan
  */
-export function mendState(pulled: string, planJson: string, mending: Mending): string {
+export function repairState(pulled: string, planJson: string, repair: Repair): string {
   const plan = parsePlan(planJson);
   const state = stateSchema.parse(pulled.trim() === '' ? emptyState(plan) : JSON.parse(pulled));
   if (!isPlannedFrom(state.resources, plan))
     throw new UserError('nothing was changed: another run has changed the Terraform state meanwhile; run this again');
-  const added = [...objectEntries(plan, mending), ...hookEntries(plan, mending)];
+  const added = [...objectEntries(plan, repair), ...hookEntries(plan, repair)];
   const replaced = added.map(addressOf);
   for (const { address, previous_address: previous } of plan.resource_changes)
     if (previous !== undefined && replaced.includes(address)) replaced.push(previous);
   const kept = state.resources.filter((one) => !isOfRoot(one) || !replaced.includes(addressOf(one)));
-  const resources = [...kept, ...stateSchema.shape.resources.parse(added)].map((one) => withTaint(one, mending));
+  const resources = [...kept, ...stateSchema.shape.resources.parse(added)].map((one) => withTaint(one, repair));
   // the backend refuses the push if another run has saved this serial, or a later one
   return JSON.stringify({ ...state, serial: state.serial + 1, resources });
 }
@@ -101,7 +101,7 @@ function addressOf({ type, name }: Pick<Stored, 'type' | 'name'>): string {
   return `${type}.${name}`;
 }
 
-function withTaint(resource: Stored, { prefix, stopped }: Mending): Stored {
+function withTaint(resource: Stored, { prefix, stopped }: Repair): Stored {
   const isRepeated = repeated.some(
     (hook) => addressOf(resource).replace(/\d$/, '') === `terraform_data.${prefix}-${hook}`,
   );
@@ -111,12 +111,12 @@ function withTaint(resource: Stored, { prefix, stopped }: Mending): Stored {
   return isOfRoot(resource) ? { ...resource, instances } : resource;
 }
 
-function objectEntries(plan: Plan, mending: Mending): StateResource[] {
+function objectEntries(plan: Plan, repair: Repair): StateResource[] {
   const wanted = ['container', 'volume', 'network'].flatMap((kind) => declaredIn(plan, `docker_${kind}`));
-  const declared = rebuildResources(plan, wanted, { objects: mending.taken, containers: mending.containers });
-  return mending.taken.map((object) => {
+  const declared = rebuildResources(plan, wanted, { objects: repair.taken, containers: repair.containers });
+  return repair.taken.map((object) => {
     const entry = declared.find(({ instances: [{ attributes }] }) => attributes['id'] === object.id);
-    if (entry === undefined) return undeclaredEntry(plan, object, mending);
+    if (entry === undefined) return undeclaredEntry(plan, object, repair);
     const [instance] = entry.instances;
     const unknown = wanted.find((one) => one.address === addressOf(entry))?.change.after_unknown;
     // a plan without a refresh would replace a container that lacks them
@@ -133,7 +133,7 @@ function objectEntries(plan: Plan, mending: Mending): StateResource[] {
 }
 
 /** For what reverted code no longer declares. Terraform reads the rest from Docker, and then removes it in order. */
-function undeclaredEntry(plan: Plan, { kind, name, id, machine }: NamedObject, { prefix }: Mending): StateResource {
+function undeclaredEntry(plan: Plan, { kind, name, id, machine }: NamedObject, { prefix }: Repair): StateResource {
   const type = `docker_${kind}`;
   const sibling = declaredIn(plan, type).find((one) => isPartOf(prefix, String(one.change.after?.['name'])));
   if (sibling === undefined) throw new Error(`the plan declares no ${kind} of cluster ${prefix}`);
@@ -165,10 +165,10 @@ function undeclaredEntry(plan: Plan, { kind, name, id, machine }: NamedObject, {
 }
 
 /** Terraform runs a missing create hook by itself. It would skip a missing destroy hook, and Guard would refuse. */
-function hookEntries(plan: Plan, mending: Mending): StateResource[] {
-  const { prefix, objects, containers, identity } = mending;
+function hookEntries(plan: Plan, repair: Repair): StateResource[] {
+  const { prefix, objects, containers, identity } = repair;
   const wanted = declaredIn(plan, 'terraform_data').filter(
-    (one) => field(one.change.after ?? undefined, 'prefix') === prefix && isLacking(one, mending),
+    (one) => field(one.change.after ?? undefined, 'prefix') === prefix && isLacking(one, repair),
   );
   return rebuildResources(plan, wanted, { objects, containers, identity }).map((entry) => {
     const [, slot] = /-(?:leave|roll)(\d)$/.exec(entry.name.replace('pooler-roll', '')) ?? [];
@@ -181,7 +181,7 @@ function hookEntries(plan: Plan, mending: Mending): StateResource[] {
   });
 }
 
-function isLacking({ change, action_reason: reason }: Planned, { containers, taken, identity }: Mending): boolean {
+function isLacking({ change, action_reason: reason }: Planned, { containers, taken, identity }: Repair): boolean {
   const [before, after] = [change.before ?? undefined, change.after ?? undefined];
   const server = containers.find(({ container }) => container === field(after, 'container'));
   const isMissing = before === undefined || reason === 'replace_because_tainted';
