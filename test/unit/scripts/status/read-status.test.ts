@@ -11,7 +11,7 @@ import { container, dockerAnswering, failed, healthyView, ok, withNode } from '.
 import { followingView } from './following-view.js';
 import { byParts } from '../fake-joint-query.js';
 
-vi.mock('../../../../scripts/access/read.js');
+vi.mock('../../../../scripts/access/read.js', { spy: true });
 
 const calm = { archiving: null, slots: [], prepared: [], transaction: null, replay: null };
 /** By a part of the query: the answers of a server without backups, marker or verification, as the released ones. */
