@@ -43,7 +43,8 @@ it('has the CA of its source, and a client that verifies it reads', async () => 
 });
 
 it('admits a role by the client certificate that its source has issued', async () => {
-  const url = await sites.url('west', '--driver', 'node-postgres', '--read-only', '--role', 'billing');
+  const login = ['--role', 'billing', '--database', 'app'];
+  const url = await sites.url('west', '--driver', 'node-postgres', '--read-only', ...login);
   expect(await ask(url, 'select current_user')).toBe('billing');
 });
 
