@@ -1,4 +1,6 @@
 /** What the sites learn of each other through the store, with one server each. The tests follow each other. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { docker, run } from '../../support/shell.js';
@@ -85,10 +87,22 @@ it('it is promoted back, and the fence of its former archive does not stop it', 
   expect(await isFenced()).toBe(false);
 });
 
-it('the standby cluster of a destroyed source says so', async () => {
+it('the standby cluster is unhealthy once its source backs up to another place', async () => {
   await sites.must('west', 'follow');
-  await sites.remove('east');
+  const { backup } = sites.common.east;
+  await sites.mustDeploy('east', { backup: { ...backup, s3: { ...sites.store.settings, path: '/elsewhere' } } });
   await docker('exec', sites.server('west', 'primary'), 'sh', '-c', 'echo survey | pgraft-node follow poll');
-  await sites.awaitStatus('west', 'was destroyed');
-  expect((await sites.command('west', 'status')).status).toBe(1);
+  await sites.awaitStatus('west', 'has ended: cluster');
+  const { status, output } = await sites.command('west', 'status');
+  expect([status, output]).toEqual([1, expect.stringMatching(/Ready to take over: no[^]*backs up to archive \S+ now/)]);
+});
+
+it('a destroy leaves its note beside the archive', async () => {
+  const { status, output } = await sites.store.until(sites.prefix('east'), async () =>
+    sites.store.until(sites.prefix('west'), async () => sites.app.destroy()),
+  );
+  expect(status, output).toBe(0);
+  const place = join(sites.store.bucket, 'elsewhere');
+  const notes = readdirSync(place, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ended'));
+  expect(notes.map((name) => readFileSync(join(place, name), 'utf8'))).toEqual(['destroyed\n']);
 });

@@ -42,7 +42,7 @@ export class TwoSites {
   private constructor(
     readonly app: OwnApp,
     readonly store: S3Store,
-    readonly common: Readonly<Record<SiteName, { readonly postgresPort: number }>>,
+    readonly common: Readonly<Record<SiteName, { readonly postgresPort: number; readonly backup: object }>>,
   ) {}
 
   /** @param more props of both @param isSealed their backups have a recipient */
@@ -85,17 +85,6 @@ export class TwoSites {
 
   declare(site: SiteName, props: object): void {
     this.#props.set(site, props);
-    this.#write();
-  }
-
-  /** Deletes its construct, and deploys. */
-  async remove(site: SiteName): Promise<void> {
-    this.#props.delete(site);
-    this.#write();
-    await this.store.until(this.prefix(site), async () => this.app.mustDeploy());
-  }
-
-  #write(): void {
     const clusters = [...this.#props].map(
       ([name, own]) =>
         `new PgraftCluster(stack, '${this.prefix(name)}', ${JSON.stringify({ ...this.common[name], ...own })});`,
