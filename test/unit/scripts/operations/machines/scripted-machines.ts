@@ -1,5 +1,6 @@
 /** Machines whose docker is the script beside this file, for what needs processes and pipes. */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -23,9 +24,8 @@ export class ScriptedMachines {
       this.put('architecture', [id], 'amd64\n');
     }
     this.docker = openDocker(enginesFor(prefix, machines, ({ id }) => this.transport(id)));
-    onTestFinished(() => {
-      rmSync(this.directory, { recursive: true, force: true });
-    });
+    // of two commands that ran at once, the one that was not waited for may still note its call
+    onTestFinished(async () => rm(this.directory, { recursive: true, force: true, maxRetries: 5 }));
   }
 
   environment(id: number): NodeJS.ProcessEnv {
