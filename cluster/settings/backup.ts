@@ -1,13 +1,21 @@
 /** The setting `backup`: where backups go, when they are made, and how long they are kept. Pure. */
 import * as z from 'zod';
+import { readList } from './list.js';
 import { recipientList } from './recipients.js';
 import { numberBetween, objectLike, optional } from './types.js';
 
 const text = (what: string) => z.string({ error: `not text; write ${what}` }).min(1, { error: `empty; write ${what}` });
 
+const isSchedule = (times: string) =>
+  times === 'never' || /^([01]\d|2[0-3]):[0-5]\d(,([01]\d|2[0-3]):[0-5]\d)*$/.test(times);
+
 const schedule = text('times of the day, such as 02:00')
-  .transform((times) => times.replaceAll(/\s+/g, ''))
-  .refine((times) => times === 'never' || /^([01]\d|2[0-3]):[0-5]\d(,([01]\d|2[0-3]):[0-5]\d)*$/.test(times), {
+  .transform((times) => {
+    const listed = readList(times).join(',');
+    // a space may also be within a time, as in 02: 00
+    return isSchedule(listed) ? listed : times.replaceAll(/\s+/g, '');
+  })
+  .refine(isSchedule, {
     error: 'not a list of times; write 02:00, or 02:00,14:00, in UTC, or never',
   });
 

@@ -1,4 +1,5 @@
 /** How the value of a setting is written: as the text of a variable, and as a prop. Pure. */
+import { readList } from './list.js';
 
 export interface Form {
   /** The prop's type in TypeScript. */
@@ -24,14 +25,20 @@ export const asFlag: Form = { type: 'boolean', fromText: (text) => flag(text) ??
 
 export const asNames: Form = {
   type: 'readonly string[]',
-  fromText: (text) => (text.trimStart().startsWith('[') ? json(text) : text.split(',').map((name) => name.trim())),
-  inText: ': a JSON array, or comma-separated names',
+  fromText: (text) => list(text, readList(text)),
+  inText: ': a [list](#lists-and-durations)',
+};
+
+/** `old shop` is one database. Reading it as two would drop the wrong ones. */
+export const asDatabases: Form = {
+  ...asNames,
+  fromText: (text) => list(text, readList(text, { hasSpaces: true })),
 };
 
 export const asIds: Form = {
+  ...asNames,
   type: 'readonly number[]',
-  fromText: (text) => (text.trimStart().startsWith('[') ? json(text) : text.split(',').map(asNumber.fromText)),
-  inText: ': a JSON array, or comma-separated ids',
+  fromText: (text) => list(text, readList(text).map(asNumber.fromText)),
   inCode: ', such as `[4]`',
 };
 
@@ -39,7 +46,7 @@ export const asHosts: Form = {
   type: 'Readonly<Record<number, string | PgraftHost>>',
   fromText: (text) => {
     if (/^\s*[[{]/.test(text)) return json(text);
-    return Object.fromEntries((text.match(/[^\s,]+/g) ?? []).map((ssh, index) => [index + 1, ssh]));
+    return Object.fromEntries(readList(text).map((ssh, index) => [index + 1, ssh]));
   },
   inText: ': a JSON object, or SSH targets for ids 1, 2, …, such as `root@10.0.0.1 root@10.0.0.2 root@10.0.0.3`',
   inCode: ", such as `{ 1: 'root@10.0.0.1', 2: 'root@10.0.0.2', 3: 'root@10.0.0.3' }`",
@@ -75,6 +82,12 @@ export function asByName(type: string, example: string): Form {
     fromText: json,
     inText: `. A JSON object, such as \`${example}\``,
   };
+}
+
+/** A text without items is a mistake, such as an unset variable of the shell. The empty list is `[]`. */
+function list(text: string, items: readonly unknown[]): unknown {
+  if (text.trimStart().startsWith('[')) return json(text);
+  return items.length === 0 ? text : items;
 }
 
 function flag(text: string): boolean | undefined {

@@ -18,6 +18,9 @@ export function settingsPage(): string {
     table(['context key', 'variable', 'default', 'description'], settingNames.map(row)),
     'All mistakes are reported together, each with the value, its source, the cause and the fix, before anything is created or changed. ' +
       'An unknown context key or `PGRAFT_` variable is a mistake, too. `npm run plan` shows what a change would do to a running cluster: see [plan.md](plan.md).',
+    '## Lists and durations',
+    'A list in a variable is a JSON array, or items with commas or spaces between them: `a,b`, `a b` and `a, b,` are the same. ' +
+      'In `PGRAFT_DROP_DATABASES` only commas separate, since a name may have spaces. The empty list is `[]`.',
     '## Extensions',
     'The contrib extensions of PostgreSQL are in the image: `CREATE EXTENSION` is all they need. Add others as Debian 13 packages. If one has to be ' +
       'loaded at startup, list its library too:',

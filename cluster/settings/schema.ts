@@ -16,6 +16,7 @@ import { backupSettings } from './backup.js';
 import { databasesSettings, dropDatabasesSettings, rolesSettings } from './catalog.js';
 import {
   asByName,
+  asDatabases,
   asFeature,
   asFlag,
   asHosts,
@@ -289,14 +290,14 @@ const entries = {
   dropDatabases: {
     variable: 'PGRAFT_DROP_DATABASES',
     schema: dropDatabasesSettings,
-    form: asNames,
+    form: asDatabases,
     description: 'Formerly declared databases that a deploy drops, with their data. `protectData` refuses that',
     see: 'roles.md#drop-a-database',
   },
   allowFrom: {
     variable: 'PGRAFT_ALLOW_FROM',
     schema: allowFromSetting,
-    form: { ...asNames, inText: ': a JSON array, or comma-separated' },
+    form: asNames,
     description: 'Addresses and CIDR ranges from which roles may log in, unless they have an `allowFrom` of their own',
     see: '../guide/access.md',
   },

@@ -143,7 +143,7 @@ describe('bad settings are refused with value, source, cause and fix:', () => {
       'PGRAFT_PRELOAD_LIBRARIES',
       'preloadLibraries',
       'auto_explain,,$libdir/x.so',
-      ['', '$libdir/x.so'],
+      ['$libdir/x.so'],
       'is not the name of a library; write it without directory and ending, such as pg_stat_statements',
     ],
   ])('%s: each name that is none', (variable, key, text, names, cause) => {
