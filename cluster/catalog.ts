@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { normalized } from './address-ranges.js';
 import { longestName, type CatalogSettings } from './settings/catalog.js';
+import { postgresValue } from './settings/postgres.js';
 
 const names = z.array(z.string()).readonly();
 
@@ -88,7 +89,7 @@ function roleOf(name: string, given: GivenRole): DeclaredRole {
     readOnly: sorted(given.readOnly),
     ...(readWrite.length > 0 && { readWrite }),
     settings: sortedEntries(
-      Object.fromEntries(Object.entries(given.settings ?? {}).map(([key, value]) => [key.toLowerCase(), value])),
+      Object.fromEntries(Object.entries(given.settings ?? {}).map(([key, value]) => [key.toLowerCase(), postgresValue(key.toLowerCase(), value)])),
     ),
   };
 }

@@ -97,7 +97,7 @@ export interface PgraftSettings {
    * The longest pause in seconds that the rehearsal of a major upgrade may show; 60 unless set.
    * @default - 60
    */
-  readonly maxUpgradePause?: number | undefined;
+  readonly maxUpgradePause?: number | string | undefined;
   /**
    * Allow a major upgrade of a cluster without `backup`.
    * @default - false
@@ -205,7 +205,7 @@ export interface PgraftBackup {
    * Retention: how many days back the cluster can be restored.
    * @default 14
    */
-  readonly days?: number | undefined;
+  readonly days?: number | string | undefined;
   /**
    * Limit of the WAL queue while the backup store is unavailable, in MiB. Beyond it WAL is dropped, which leaves a gap
    * in the archive until the next backup.

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { readList } from './list.js';
 import { recipientList } from './recipients.js';
-import { numberBetween, objectLike, optional } from './types.js';
+import { countOf, numberBetween, objectLike, optional } from './types.js';
 
 const text = (what: string) => z.string({ error: `not text; write ${what}` }).min(1, { error: `empty; write ${what}` });
 
@@ -77,9 +77,9 @@ export const s3Store = objectLike('{"bucket": "…", "endpoint": "…"}', {
 
 const settings = objectLike('{"schedule": "02:00"}, or true', {
   schedule: schedule.default('02:00').describe('Comma-separated times of day in UTC, or `never`'),
-  days: numberBetween(1, 3650, 'the retention in days')
+  days: countOf('d', numberBetween(1, 3650, 'the retention in days'))
     .default(14)
-    .describe('Retention: how many days back the cluster can be restored'),
+    .meta({ title: 'number | string', description: 'Retention: how many days back the cluster can be restored' }),
   waiting: numberBetween(64, 3072, 'the limit of the WAL queue in MiB')
     .default(3072)
     .describe(

@@ -21,6 +21,9 @@ export function settingsPage(): string {
     '## Lists and durations',
     'A list in a variable is a JSON array, or items with commas or spaces between them: `a,b`, `a b` and `a, b,` are the same. ' +
       'In `PGRAFT_DROP_DATABASES` only commas separate, since a name may have spaces. The empty list is `[]`.',
+    'A duration is `30m`, `30min`, `90 seconds`, `1h 30m`, `1.5 hours`, `2d` or `1 week`, in any case; `m` is minutes, and a day has 24 hours. ' +
+      "That holds for `standbyOf.delay`, `maxUpgradePause`, `backup.days`, `--tcp-user-timeout`, `--to '30m ago'`, and for PostgreSQL's own times, such as `statement_timeout`, in `postgresSettings` and a role's `settings`. " +
+      'A number alone has the unit of its setting; `delay` and `--to` have none. A setting with a dot in its name is passed on as it is written.',
     '## Extensions',
     'The contrib extensions of PostgreSQL are in the image: `CREATE EXTENSION` is all they need. Add others as Debian 13 packages. If one has to be ' +
       'loaded at startup, list its library too:',

@@ -1,5 +1,6 @@
 /** Rules for postgresql.conf: which settings are reserved, which need a restart, and how they are formatted. */
 import { readFileSync } from 'node:fs';
+import { readCount, respelled } from './duration.js';
 
 /** A setting that only the cluster sets, or only a deploy. */
 export interface OwnedSetting {
@@ -52,12 +53,19 @@ export function refusedValue(name: string, value: string): string | undefined {
   return `standbys cannot stream with less than replica; choose ${allowed.join(' or ')}`;
 }
 
-const millisecondsOf: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
+/** PostgreSQL's own settings that take a time. What a library or an application makes of a value is not known. */
+const timeSettings =
+  /^(\w+_(timeout|delay|interval|naptime|keep_time)|log_\w*min_duration\w*|checkpoint_warning|log_rotation_age|tcp_keepalives_idle)$/;
+
+/** `value` as PostgreSQL reads it: it knows 30min, but not 30m. What it reads already keeps its spelling. */
+export function postgresValue(name: string, value: string): string {
+  return timeSettings.test(name) && !/^\s*[\d.]+\s*(ms|s|min|h|d)\s*$/.test(value) ? respelled(value) : value;
+}
 
 /** 0 is refused too: a standby cannot stream again until its dead stream has ended (safety.md R10). */
 function refusedStreamTimeout(value: string): string | undefined {
-  const [, amount, unit = 'ms'] = /^([1-9][\d.]*) *([a-z]+)?$/.exec(value.trim()) ?? [];
-  if (Number(amount) * (millisecondsOf[unit] ?? 0) >= 10_000) return undefined;
+  // PostgreSQL reads 010000 as an octal number
+  if (!/^\s*0\d/.test(value) && (readCount(value, 'ms') ?? 0) >= 10_000) return undefined;
   return 'a stream must outlast a slow disk, and end when its server is gone; choose 10s or more, such as 60s';
 }
 

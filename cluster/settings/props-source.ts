@@ -80,7 +80,7 @@ function written(schema: z.ZodType): z.ZodType {
 
 function typeOf(schema: z.ZodType): string {
   const inner = written(schema);
-  const type = ['string', 'number', 'boolean'].includes(inner.def.type) ? inner.def.type : titleOf(inner, schema);
+  const type = titleOf(inner, schema) ?? ['string', 'number', 'boolean'].find((plain) => plain === inner.def.type);
   if (type === undefined) throw new Error(`a setting has a ${inner.def.type} without a type; add meta({ title })`);
   return type;
 }

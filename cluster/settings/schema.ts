@@ -36,6 +36,7 @@ import { tlsSettings } from './tls.js';
 import { inLabel, inLimit, inPort, inVariable, type Trace } from './traces.js';
 import {
   bindAddress,
+  countOf,
   flag,
   libraryList,
   packageList,
@@ -212,8 +213,8 @@ const entries = {
   },
   maxUpgradePause: {
     variable: 'PGRAFT_MAX_UPGRADE_PAUSE',
-    schema: wholeNumber(1, 86_400, 'a time in seconds').optional(),
-    form: asNumber,
+    schema: countOf('s', wholeNumber(1, 86_400, 'a duration such as 5m, or a time in seconds')).optional(),
+    form: asNumberOrText,
     description: `The longest pause in seconds that the rehearsal of a major upgrade may show; ${defaultMaxUpgradePause} unless set`,
     propDefault: String(defaultMaxUpgradePause),
     see: '../guide/postgres-versions.md',

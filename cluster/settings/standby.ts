@@ -1,18 +1,20 @@
 /** The setting `standbyOf`: the cluster whose backup store this one follows. Pure. */
 import * as z from 'zod';
 import { s3Store, type BackupSettings } from './backup.js';
+import { readDuration, respelled } from './duration.js';
 import { objectLike, prefix } from './types.js';
 
-const secondsIn: Readonly<Record<string, number>> = { s: 1, min: 60, h: 3_600, d: 86_400 };
-const delayForm = /^(\d{1,6}) ?(s|min|h|d)$/;
-const delayFix = 'write a whole number and s, min, h or d, such as 30min or 1h';
+/** What a declaration has. A delay in this form keeps its spelling, because the triggers of deployed clusters have that. */
+const storedDelay = /^\d{1,6} ?(s|min|h|d)$/;
+const delayFix = 'write whole seconds, minutes, hours or days with their unit, such as 30min or 1h';
 
 const settings = objectLike('{"cluster": "east"}', {
   cluster: prefix.describe('The `prefix` of the source'),
   s3: s3Store.optional().meta({ description: "The source's `backup.s3`", propDefault: "this cluster's `backup.s3`" }),
   delay: z
     .string({ error: `not text; ${delayFix}` })
-    .regex(delayForm, { error: `no duration; ${delayFix}` })
+    .transform((text) => (storedDelay.test(text) ? text : respelled(text)))
+    .refine((text) => storedDelay.test(text), { error: `no duration; ${delayFix}` })
     .optional()
     .meta({
       description: 'How long archived WAL waits before it is replayed, such as `30min` or `1h`',
@@ -25,8 +27,7 @@ export const standbySettings = settings.optional();
 export type StandbySettings = Readonly<z.output<typeof settings>>;
 
 export function delaySeconds({ delay = '' }: StandbySettings): number {
-  const [, count = '0', unit = 's'] = delayForm.exec(delay) ?? [];
-  return Number(count) * (secondsIn[unit] ?? 1);
+  return readDuration(delay, 's') ?? 0;
 }
 
 interface Declared {

@@ -1,7 +1,8 @@
 /** The types of the settings' values: bounded numbers, optional features, names and lists of them. Pure. */
 import { isIP } from 'node:net';
 import * as z from 'zod';
-import { ownedPostgresSetting, refusedValue } from './postgres.js';
+import { readCount, type Unit } from './duration.js';
+import { ownedPostgresSetting, postgresValue, refusedValue } from './postgres.js';
 import { eachMachine } from '../hosts.js';
 
 /** The longest prefix for which the longest host name, `<prefix>-replica8`, still has at most 63 characters. */
@@ -77,6 +78,11 @@ export const wholeNumber = (low: number, high: number, what: string) =>
     return z.NEVER;
   });
 
+/** A number of `unit`, which may also be written as a duration. */
+export function countOf<S extends z.ZodType>(unit: Unit, schema: S) {
+  return z.preprocess((value) => (typeof value === 'string' ? (readCount(value, unit) ?? value) : value), schema);
+}
+
 export const port = wholeNumber(1, lastPort, 'a port');
 
 export const flag = z.boolean({ error: 'neither true nor false; choose one of them' });
@@ -119,7 +125,7 @@ export const postgresSettings = z
     }
   })
   .transform((settings): Readonly<Record<string, string>> =>
-    Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)])),
+    Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, postgresValue(name, String(value))])),
   );
 
 function numberMistake(value: unknown, low: number, high: number): string | undefined {

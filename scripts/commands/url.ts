@@ -8,6 +8,7 @@ import { forContainers, namedPooler, namedServer, type Naming } from '../../clus
 import { insideEndpoint, type Endpoint } from '../../cluster/endpoints.js';
 import { isActive } from '../../cluster/hosts.js';
 import { reportReplicasAmong, withoutReportReplicas } from '../../cluster/report-replicas.js';
+import { readCount } from '../../cluster/settings/duration.js';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { authorityFile, credentialsDirectory } from '../../cluster/tls.js';
 import { cut, openCommand } from '../lib/command-line.js';
@@ -313,8 +314,9 @@ function poolerEndpoint(
 }
 
 function seconds(text: string): number {
-  if (/^[1-9]\d{0,4}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('write whole seconds from 1 to 99999, such as 10');
+  const count = readCount(text, 's') ?? 0;
+  if (Number.isInteger(count) && count >= 1 && count <= 99_999) return count;
+  throw new InvalidArgumentError('write whole seconds from 1 to 99999, such as 10, 10s or 2m');
 }
 
 function driverName(text: string): Driver {

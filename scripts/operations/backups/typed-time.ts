@@ -1,9 +1,10 @@
 /**
- * Reads a time as people type it. chrono reads dates and durations, and Luxon knows the zones. chrono is made to find
+ * Reads a time as people type it. chrono reads dates, and Luxon knows the zones. chrono is made to find
  * dates in prose and guesses what is missing, so only a reading of the whole text that needed no guess counts. Pure.
  */
 import { casual, GB, type Chrono } from 'chrono-node/en';
 import { DateTime, type Zone } from 'luxon';
+import { readDuration } from '../../../cluster/settings/duration.js';
 import { instantOf, isZone, zoneOf, type Reading } from './time-zones.js';
 
 export interface Present {
@@ -73,13 +74,9 @@ function readDate(text: string, today: DateTime): DateTime | { readonly problem:
 
 /** A day is 24 hours here, also when the clocks were changed meanwhile. */
 function readAgo(text: string, now: number): Reading | undefined {
-  if (!/\sago$/i.test(text) || isVague(text)) return undefined;
-  // chrono counts back on this machine's calendar, so it starts from a day that is far from any change of the clocks
-  const found = readWhole(casual, text, new Date(2001, 0, 20, 12));
-  if (found === undefined) return undefined;
-  const units = [...dateUnits, 'hour', 'minute', 'second', 'millisecond'] as const;
-  const then = DateTime.fromObject(Object.fromEntries(units.map((unit) => [unit, found.get(unit)])), { zone: 'utc' });
-  return { at: now - (Date.UTC(2001, 0, 20, 12) - then.toMillis()) };
+  const milliseconds = readDuration(/^(.*)\sago$/is.exec(text)?.[1] ?? '', 'ms');
+  if (milliseconds === undefined || !DateTime.fromMillis(now - milliseconds).isValid) return undefined;
+  return { at: now - Math.round(milliseconds) };
 }
 
 /** chrono has numbers for these words. Months and years differ in length. */

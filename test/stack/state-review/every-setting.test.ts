@@ -160,7 +160,9 @@ function expectNamed({ edits, unknown }: Review, path: Path, value: unknown, tit
   else expect(about, `${name} of ${title}`).not.toEqual([]);
   // a certificate is shown by its hash
   const isShown = ['string', 'number'].includes(typeof value) && !/^(subnet|tls\.)/.test(name);
-  if (isShown) expect(about.map(({ to }) => to).join(), title).toContain(String(value));
+  // a duration is shown in seconds
+  const shown = name === 'maxUpgradePause' ? settingsOf({ [name]: value })?.[name] : value;
+  if (isShown) expect(about.map(({ to }) => to).join(), title).toContain(String(shown));
 }
 
 type Declared = Variant & { readonly template: Template };

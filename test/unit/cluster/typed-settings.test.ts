@@ -1,9 +1,58 @@
 /** Each way to type a setting gives what its usual spelling gives, so no spelling changes a plan. */
 import { describe, expect, it } from 'vitest';
+import { catalogOf } from '../../../cluster/catalog.js';
+import { readDuration } from '../../../cluster/settings/duration.js';
 import { parseSettings } from '../../../cluster/settings/sources.js';
 
 const fromVariable = (name: string, text: string) => parseSettings({ environment: { [name]: text } });
 const fromContext = (context: Record<string, unknown>) => parseSettings({ context });
+
+const ofRole = (settings: object) => catalogOf(fromContext({ roles: { web: { settings } } }))?.roles[0]?.settings;
+
+describe('a duration', () => {
+  const s3 = { bucket: 'backups', endpoint: 'store.example.com' };
+  const delayOf = (delay: string) => fromContext({ standbyOf: { cluster: 'east', s3, delay } }).standbyOf?.delay;
+
+  it.each(['30m', '30 M', ' 30 minutes ', '0.5h', 'half an hour', '29m60s', '20 min, 9 mins and a minute'])(
+    'may be %j in every place',
+    (text) => {
+      expect(delayOf(text)).toBe('30min');
+      expect(fromContext({ maxUpgradePause: text }).maxUpgradePause).toBe(1800);
+      expect(fromVariable('PGRAFT_MAX_UPGRADE_PAUSE', text).maxUpgradePause).toBe(1800);
+      const { postgresSettings } = fromContext({ postgresSettings: { wal_sender_timeout: text } });
+      const settings = [postgresSettings['wal_sender_timeout'], ofRole({ lock_timeout: text })?.[0]?.[1]];
+      // PostgreSQL reads a fraction by itself
+      for (const value of settings) expect(value).toBe(text === '0.5h' ? text : '30min');
+    },
+  );
+
+  it.each(['', '30', 'm', '-5m', '1,5h', '1h 30', '1 month', '2y', 'a few minutes', '5 ms ago', '1h,', 'constructor h'])(
+    'is not %j',
+    (text) => {
+      expect(readDuration(text, 's')).toBeUndefined();
+      expect(() => delayOf(text)).toThrow('such as 30min or 1h');
+    },
+  );
+
+  it('must be whole in the unit of its setting', () => {
+    expect(fromContext({ backup: { days: '2 weeks' } }).backup?.days).toBe(14);
+    expect(fromContext({ maxUpgradePause: '1.1h' }).maxUpgradePause).toBe(3960);
+    expect(() => fromContext({ backup: { days: '36h' } })).toThrow(/"36h" .*a whole number from 1/);
+    expect(() => fromContext({ maxUpgradePause: '1500ms' })).toThrow(/"1500ms" .*not whole/);
+    expect(() => delayOf('1500ms')).toThrow('write whole seconds');
+  });
+
+  it.each(['60min', '60 min', '3600s', '024h', '0s'])('keeps the spelling %s, which a release has deployed', (text) => {
+    expect(delayOf(text)).toBe(text);
+    expect(fromContext({ postgresSettings: { lock_timeout: text } }).postgresSettings).toEqual({ lock_timeout: text });
+    expect(ofRole({ lock_timeout: text })).toEqual([['lock_timeout', text]]);
+  });
+
+  it('is not looked for in a setting that may be no time', () => {
+    const postgresSettings = { application_name: '30m', 'shop.cart_timeout': '30m', work_mem: '30M' };
+    expect(fromContext({ postgresSettings }).postgresSettings).toEqual(postgresSettings);
+  });
+});
 
 describe('a list', () => {
   const spellings = (one: string, other: string) =>

@@ -15,7 +15,7 @@ describe('standbyOf', () => {
   it.each([
     [{ backup, standbyOf: { cluster: 'pgraft' } }, /standbyOf = .*this cluster's own prefix/],
     [{ backup: true, standbyOf: { cluster: 'east' } }, /it reads an S3 store, and names none/],
-    [{ backup, standbyOf: { cluster: 'east', delay: '1 hour' } }, /"1 hour" .*such as 30min or 1h/],
+    [{ backup, standbyOf: { cluster: 'east', delay: '1 month' } }, /"1 month" .*such as 30min or 1h/],
   ])('is refused in %j', (context, mistake) => {
     expect(() => parseSettings({ context })).toThrow(mistake);
   });
