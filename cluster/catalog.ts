@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { normalized } from './address-ranges.js';
 import { longestName, type CatalogSettings } from './settings/catalog.js';
-import { postgresValue } from './settings/postgres.js';
+import { readPostgresSettings, settingName } from './settings/postgres.js';
 
 const names = z.array(z.string()).readonly();
 
@@ -88,9 +88,7 @@ function roleOf(name: string, given: GivenRole): DeclaredRole {
     memberOf: sorted(given.memberOf),
     readOnly: sorted(given.readOnly),
     ...(readWrite.length > 0 && { readWrite }),
-    settings: sortedEntries(
-      Object.fromEntries(Object.entries(given.settings ?? {}).map(([key, value]) => [key.toLowerCase(), postgresValue(key.toLowerCase(), value)])),
-    ),
+    settings: sortedEntries(readPostgresSettings(given.settings ?? {})),
   };
 }
 
@@ -100,7 +98,7 @@ function roleOf(name: string, given: GivenRole): DeclaredRole {
  */
 function secondLoginOf(first: string, given: GivenRole = {}): GivenRole {
   const settings = Object.entries(given.settings ?? {}).filter(
-    ([name, value]) => name.toLowerCase() !== 'role' || value !== 'none',
+    ([name, value]) => settingName(name) !== 'role' || value !== 'none',
   );
   return {
     ...given,

@@ -88,10 +88,8 @@ const names = (example: string) =>
     .meta({ title: 'readonly string[]' })
     .optional();
 
-/** PostgreSQL ignores the case of a setting's name, and its manual writes TimeZone. */
 function roleSettingMistake(setting: string, value: unknown): string | undefined {
-  const name = setting.toLowerCase();
-  return postgresSettingMistake(name, value, name === 'synchronous_commit');
+  return postgresSettingMistake(setting, value, ['synchronous_commit']);
 }
 
 /** The interface `PgraftRole` is generated from it. */

@@ -75,7 +75,7 @@ export function settingsPage(): string {
     'A parallel hash join takes up to `work_mem` × `hash_mem_multiplier` for each process that works on it. A query that exceeds `sharedMemory` fails with ' +
       '"could not resize shared memory segment". A server that exceeds `memory` is killed, and another one takes over. With a limit on `memory` and a large `work_mem`, set `sharedMemory` to half of `memory`.',
     '## Settings of PostgreSQL',
-    '`postgresSettings` accepts every setting of PostgreSQL except those that the cluster manages. Changing one that needs a restart ' +
+    '`postgresSettings` accepts every setting of PostgreSQL except those that the cluster manages. A name may be in any case, as `DateStyle`, but only once. Changing one that needs a restart ' +
       '(`shared_buffers`, `max_connections`) replaces the servers one by one; all others are reloaded. For those that a library reads only at a start, the deploy restarts the servers. To archive WAL with your own tool instead of ' +
       "[backups](../guide/backups.md), set `archive_command`. If you also set `archive_mode` before the first deploy, segments have PostgreSQL's 16 MB instead of 4 ([decision 0020](../internals/decisions/0020-segments-of-four-megabytes.md)).",
     `Of the extension only ${tunableExtensionSettings.map((name) => `\`pgraft.${name}\``).join(', ')} can be set.`,

@@ -58,8 +58,29 @@ const timeSettings =
   /^(\w+_(timeout|delay|interval|naptime|keep_time)|log_\w*min_duration\w*|checkpoint_warning|log_rotation_age|tcp_keepalives_idle)$/;
 
 /** `value` as PostgreSQL reads it: it knows 30min, but not 30m. What it reads already keeps its spelling. */
-export function postgresValue(name: string, value: string): string {
+function postgresValue(name: string, value: string): string {
   return timeSettings.test(name) && !/^\s*[\d.]+\s*(ms|s|min|h|d)\s*$/.test(value) ? respelled(value) : value;
+}
+
+/** PostgreSQL ignores the case of a setting's name, and its manual writes DateStyle. */
+export function settingName(typed: string): string {
+  return typed.toLowerCase();
+}
+
+/** The settings of a cluster or a role, as they are deployed. Of two spellings of a name, the later one counts. */
+export function readPostgresSettings(typed: Readonly<Record<string, unknown>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(typed).map(([name, value]) => [settingName(name), postgresValue(settingName(name), String(value))]),
+  );
+}
+
+/** The names that repeat an earlier one in another spelling. */
+export function repeatedNames(typed: object): { readonly name: string; readonly first: string }[] {
+  const names = Object.keys(typed);
+  return names.flatMap((name) => {
+    const first = names.find((other) => settingName(other) === settingName(name)) ?? name;
+    return first === name ? [] : { name, first };
+  });
 }
 
 /** 0 is refused too: a standby cannot stream again until its dead stream has ended (safety.md R10). */

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import * as z from 'zod';
 import { readCount, type Unit } from './duration.js';
-import { ownedPostgresSetting, postgresValue, refusedValue } from './postgres.js';
+import { ownedPostgresSetting, readPostgresSettings, refusedValue, repeatedNames, settingName } from './postgres.js';
 import { eachMachine } from '../hosts.js';
 
 /** The longest prefix for which the longest host name, `<prefix>-replica8`, still has at most 63 characters. */
@@ -123,10 +123,10 @@ export const postgresSettings = z
       const cause = postgresSettingMistake(name, value);
       if (cause !== undefined) context.addIssue({ code: 'custom', path: [name], message: cause });
     }
+    for (const { name, first } of repeatedNames(settings))
+      context.addIssue({ code: 'custom', path: [name], message: `the same setting as ${first}; keep one of them` });
   })
-  .transform((settings): Readonly<Record<string, string>> =>
-    Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, postgresValue(name, String(value))])),
-  );
+  .transform((settings): Readonly<Record<string, string>> => readPostgresSettings(settings));
 
 function numberMistake(value: unknown, low: number, high: number): string | undefined {
   if (typeof value !== 'number') return 'not a number';
@@ -148,16 +148,21 @@ export function prefixMistake(value: string): string | undefined {
   return undefined;
 }
 
-/** @param isAllowed the setting may be given here although the cluster owns it in postgresql.conf */
-export function postgresSettingMistake(name: string, value: unknown, isAllowed = false): string | undefined {
+/** @param allowed may be given here although the cluster owns them in postgresql.conf */
+export function postgresSettingMistake(
+  typed: string,
+  value: unknown,
+  allowed: readonly string[] = [],
+): string | undefined {
+  const name = settingName(typed);
   if (!['string', 'number', 'boolean'].includes(typeof value)) {
     return 'not text, a number, true or false; write the value as in postgresql.conf';
   }
   if (!/^[a-z_][a-z0-9_]*(\.[a-z_][a-z0-9_]*)?$/.test(name)) {
-    return 'not the name of a PostgreSQL setting; write it as in postgresql.conf, in small letters';
+    return 'not the name of a PostgreSQL setting; write it as in postgresql.conf';
   }
   // eslint-disable-next-line no-control-regex -- a line feed would begin another setting
   if (/[\u0000-\u001f\u007f]/.test(String(value))) return 'has a control character; write the value on one line';
-  const reason = isAllowed ? undefined : ownedPostgresSetting(name);
+  const reason = allowed.includes(name) ? undefined : ownedPostgresSetting(name);
   return reason === undefined ? refusedValue(name, String(value)) : `belongs to the cluster (${reason}); remove it`;
 }

@@ -9,6 +9,28 @@ const fromContext = (context: Record<string, unknown>) => parseSettings({ contex
 
 const ofRole = (settings: object) => catalogOf(fromContext({ roles: { web: { settings } } }))?.roles[0]?.settings;
 
+describe('the name of a setting of PostgreSQL', () => {
+  const typed = { DateStyle: 'ISO, DMY', Statement_Timeout: '5m', 'PG_STAT_STATEMENTS.Max': 1000 };
+  const read = { datestyle: 'ISO, DMY', 'pg_stat_statements.max': '1000', statement_timeout: '5min' };
+
+  it('may be in any case, in every place', () => {
+    expect(fromContext({ postgresSettings: typed }).postgresSettings).toEqual(read);
+    expect(fromVariable('PGRAFT_POSTGRES_SETTINGS', JSON.stringify(typed)).postgresSettings).toEqual(read);
+    expect(ofRole(typed)).toEqual(Object.entries(read));
+  });
+
+  it.each([
+    [{ postgresSettings: { FSync: 'off' } }, /"FSync" .*belongs to the cluster/],
+    [{ postgresSettings: { Synchronous_Commit: 'off' } }, /belongs to the cluster/],
+    [{ postgresSettings: { WAL_LEVEL: 'minimal' } }, /standbys cannot stream/],
+    [{ postgresSettings: { Archive_Command: 'true' }, backup: true }, /has archive_command/],
+    [{ postgresSettings: { SSL: 'off' }, tls: true }, /has ssl/],
+    [{ postgresSettings: { timezone: 'UTC', TimeZone: 'CET' } }, /"TimeZone" .*the same setting as timezone; keep one/],
+  ])('gets past no rule by its case: %j', (context, mistake) => {
+    expect(() => fromContext(context)).toThrow(mistake);
+  });
+});
+
 describe('a duration', () => {
   const s3 = { bucket: 'backups', endpoint: 'store.example.com' };
   const delayOf = (delay: string) => fromContext({ standbyOf: { cluster: 'east', s3, delay } }).standbyOf?.delay;
