@@ -11,6 +11,7 @@ import { roleVolume } from '../cluster/role-credentials.js';
 import { withFreeSessionPort, withoutSessionPort, yieldsSessionPort } from '../cluster/session-port.js';
 import { restoreRequest } from '../cluster/settings/restore.js';
 import { SettingsError } from '../cluster/settings/checks.js';
+import { doubtsOf } from '../cluster/settings/doubts.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { stateDirectory } from '../cluster/state-path.js';
 import { authorityFile } from '../cluster/tls.js';
@@ -131,6 +132,7 @@ export class PgraftCluster extends Construct {
     reportUncaughtMistakes();
     const { root = projectDirectory, program = programDirectory, attempt = 1, standalone = false } = this.#place();
     const settings = checkProps(this, props);
+    for (const doubt of doubtsOf(settings)) warn(this, doubt);
     const image = imageTag(program, settings);
     this.#settings = settings;
     this.#isUnsettled = !standalone && yieldsSessionPort(settings);

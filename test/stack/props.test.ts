@@ -23,6 +23,15 @@ function valuesOf(variable: string, hooks: readonly (Block | undefined)[]): unkn
   return [...new Set(provisioners.map((one) => one['local-exec'].environment[variable]))];
 }
 
+it('synthesis warns of allowFrom 0.0.0.0, and declares that one address', () => {
+  const synthesized = (range: string) =>
+    synthesizeOwn((stack) => new PgraftCluster(stack, 'db', { allowFrom: [range] }));
+  const [bare, exact] = [synthesized('0.0.0.0'), synthesized('0.0.0.0/32')];
+  expect(bare.warnings).toEqual([expect.stringContaining('write 0.0.0.0/0')]);
+  expect(exact.warnings).toEqual([]);
+  expect(bare.text).toContain('0.0.0.0/32');
+});
+
 const enginesOf = (template: Template) =>
   valuesOf('PGRAFT_HOOK_ENGINE', blocksOf(template, /^terraform_data$/)).map((text): unknown =>
     JSON.parse(String(text)),

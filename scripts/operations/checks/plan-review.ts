@@ -8,6 +8,7 @@ import { imageTag } from '../../../cluster/image-tag.js';
 import { lostAddresses } from '../../../cluster/machine-addresses.js';
 import { preferredIds } from '../../../cluster/preferred-primary.js';
 import { claimOutputDirectory } from '../../../cluster/state-path.js';
+import { doubtsOf } from '../../../cluster/settings/doubts.js';
 import { usualPrefix } from '../../../cluster/settings/load.js';
 import { SettingsError } from '../../../cluster/settings/checks.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
@@ -74,7 +75,7 @@ export async function planReview(settings: ClusterSettings): Promise<{ review: R
 async function planAndReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
   const { prefix, shrinkBelowMajority } = settings;
   // check before our own Terraform runs, which would look like a deploy
-  const remarks = remarksNow(settings);
+  const remarks = [...remarksNow(settings), ...doubtsOf(settings).map((doubt) => `Warning: ${doubt}.`)];
   const [program] = await Promise.all([findTerraform($), expectOwnStates(prefix)]);
   // the servers are asked while the stack is synthesized
   const situating = readSituation(settings);

@@ -5,6 +5,7 @@ import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { lossText, reportsLoss } from '../../../cluster/marker.js';
+import { doubtsOf } from '../../../cluster/settings/doubts.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import { findShortages } from '../../preflight/capacity.js';
@@ -65,6 +66,8 @@ export async function startCluster(given: ClusterSettings, options: StartOptions
 async function checkAndStart(given: ClusterSettings, options: StartOptions): Promise<ClusterView> {
   const { prefix } = given;
   refuseWhileChanging(prefix);
+  // the warnings of this stack's synthesis are printed only by the cdktf CLI
+  for (const doubt of doubtsOf(given)) options.report.note(`warning: ${doubt}`);
   if (given.hosts !== undefined) {
     const remarks = await options.report.step('the machines answer, and reach each other', async () => {
       await expectAnswering(prefix, openDocker());

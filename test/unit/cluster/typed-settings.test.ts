@@ -1,6 +1,7 @@
 /** Each way to type a setting gives what its usual spelling gives, so no spelling changes a plan. */
 import { describe, expect, it } from 'vitest';
 import { catalogOf } from '../../../cluster/catalog.js';
+import { doubtsOf } from '../../../cluster/settings/doubts.js';
 import { readDuration } from '../../../cluster/settings/duration.js';
 import { parseSettings } from '../../../cluster/settings/sources.js';
 
@@ -48,13 +49,23 @@ describe('a duration', () => {
     },
   );
 
-  it.each(['', '30', 'm', '-5m', '1,5h', '1h 30', '1 month', '2y', 'a few minutes', '5 ms ago', '1h,', 'constructor h'])(
-    'is not %j',
-    (text) => {
-      expect(readDuration(text, 's')).toBeUndefined();
-      expect(() => delayOf(text)).toThrow('such as 30min or 1h');
-    },
-  );
+  it.each([
+    '',
+    '30',
+    'm',
+    '-5m',
+    '1,5h',
+    '1h 30',
+    '1 month',
+    '2y',
+    'a few minutes',
+    '5 ms ago',
+    '1h,',
+    'constructor h',
+  ])('is not %j', (text) => {
+    expect(readDuration(text, 's')).toBeUndefined();
+    expect(() => delayOf(text)).toThrow('such as 30min or 1h');
+  });
 
   it('must be whole in the unit of its setting', () => {
     expect(fromContext({ backup: { days: '2 weeks' } }).backup?.days).toBe(14);
@@ -76,9 +87,32 @@ describe('a duration', () => {
   });
 });
 
+describe('a doubtful value that a release has accepted', () => {
+  it('keeps its meaning, and gets a warning', () => {
+    const web = { allowFrom: ['10.0.0.1', '::0'], settings: { timezone: 'UTC', TimeZone: 'CET' } };
+    const settings = fromContext({ allowFrom: ['0.0.0.0'], roles: { web } });
+    expect(catalogOf(settings)).toMatchObject({
+      allowFrom: ['0.0.0.0/32'],
+      roles: [{ settings: [['timezone', 'CET']] }],
+    });
+    expect(doubtsOf(settings)).toEqual([
+      expect.stringMatching(/^allowFrom has 0\.0\.0\.0, .*admits nobody; write 0\.0\.0\.0\/0 for every IPv4/),
+      expect.stringMatching(/^allowFrom of role "web" has ::0, .*write ::0\/0 for every IPv6/),
+      expect.stringMatching(/^settings of role "web" has timezone and TimeZone, .*keep one/),
+    ]);
+  });
+
+  it('is no range, and no address that a client may have', () => {
+    expect(doubtsOf(fromContext({ allowFrom: ['0.0.0.0/0', '0.0.0.0/32', '::/0', '::1', '10.0.0.0'] }))).toEqual([]);
+  });
+});
+
 describe('a list', () => {
   const spellings = (one: string, other: string) =>
-    [',', ', ', ' ', ' , ', ',,', '\t', '\r\n'].flatMap((between) => [one + between + other, ` ${one + between + other},`]);
+    [',', ', ', ' ', ' , ', ',,', '\t', '\r\n'].flatMap((between) => [
+      one + between + other,
+      ` ${one + between + other},`,
+    ]);
 
   it.each([
     ['PGRAFT_ALLOW_FROM', 'allowFrom', '10.1.0.0/16', 'fd00::/8'],

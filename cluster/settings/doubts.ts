@@ -1,0 +1,33 @@
+/** Values that are probably mistakes. Releases have accepted them, so they keep their meaning and get a warning. Pure. */
+import { isIP } from 'node:net';
+import { covers } from '../address-ranges.js';
+import type { CatalogSettings } from './catalog.js';
+import { repeatedNames } from './postgres.js';
+
+/** Each has the value, the cause and the fix. */
+export function doubtsOf({ allowFrom, roles = {} }: CatalogSettings): string[] {
+  return [
+    ...addressDoubts('allowFrom', allowFrom),
+    ...Object.entries(roles).flatMap(([name, role]) => {
+      const own = `of role ${JSON.stringify(name)}`;
+      return [
+        ...addressDoubts(`allowFrom ${own}`, role.allowFrom),
+        ...repeatedNames(role.settings ?? {}).map(
+          ({ name: later, first }) =>
+            `settings ${own} has ${first} and ${later}, which are one setting, so only the later value counts; keep one of them`,
+        ),
+      ];
+    }),
+  ];
+}
+
+/** In bindAddress, 0.0.0.0 and :: mean every address. With a length, as in 0.0.0.0/32, the user has said which is meant. */
+function addressDoubts(setting: string, ranges: readonly string[] = []): string[] {
+  return ranges
+    .filter((range) => isIP(range) !== 0 && covers(['0.0.0.0', '::'], [range]))
+    .map(
+      (address) =>
+        `${setting} has ${address}, a single address that no client has, so it admits nobody; ` +
+        `write ${address}/0 for every IPv${isIP(address)} address, or name the clients' range`,
+    );
+}
