@@ -199,6 +199,11 @@ export function senderLimit(maxConsumers: number | undefined): { max_wal_senders
   return maxConsumers === undefined ? {} : { max_wal_senders: String(maxConsumers + serversShare) };
 }
 
+/** The inverse of senderLimit(). */
+export function consumersOf(senders: number): number | undefined {
+  return senders > serversShare ? senders - serversShare : undefined;
+}
+
 /**
  * The settings that must be at least as high on a standby as on the primary (safety.md R20), with the defaults of
  * images/server/node/limits.sh. `max_wal_senders` follows from `maxConsumers`.
@@ -241,8 +246,6 @@ export function limitChanges(
     raised,
     /** A lowered limit has to reach the primary first, and a raised one the standbys. */
     primaryFirst: lowered.length > 0,
-    /** No order fits both. */
-    conflict: lowered.length > 0 && raised.length > 0,
   };
 }
 

@@ -2,6 +2,7 @@
 import type { DeployedCluster } from '../state/terraform-state.js';
 import { commandName, projectNoun } from '../../base/commands.mjs';
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
+import { limitConflict } from '../../cluster/settings/limit-conflict.js';
 import { limitChanges } from '../../cluster/settings/postgres.js';
 import { networkProblems } from '../status/network.js';
 import { verificationProblems } from '../status/verification-lines.js';
@@ -358,15 +359,11 @@ function isAny(address: string | undefined): boolean {
 }
 
 function limitWarnings(nodes: readonly NodeChange[], refusals: readonly string[]): Finding[] {
-  const { lowered, raised, conflict } = limitChanges(settingChanges(nodes.flatMap((node) => node.causes)));
-  const names = (limits: typeof lowered) => list([...new Set(limits.map(({ name }) => name))]);
+  const byName = new Map(settingChanges(nodes.flatMap((node) => node.causes)).map((change) => [change.name, change]));
+  const existing = nodes.filter(({ action }) => action !== 'added');
+  const conflict = limitConflict(limitChanges([...byName.values()]), existing.length);
   // the rules find this too, but only with Docker
-  if (!conflict || refusals.length > 0) return [];
-  return [
-    refused(
-      `${names(lowered)} lowered and ${names(raised)} raised at once: the deploy refuses; make the two changes in two deploys.`,
-    ),
-  ];
+  return conflict === undefined || refusals.length > 0 ? [] : [refused(`The deploy refuses: ${conflict}.`)];
 }
 
 function memoryWarnings(nodes: readonly NodeChange[]): Finding[] {

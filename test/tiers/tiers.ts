@@ -50,7 +50,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   deploys: {
     long: inside(
       'cluster',
-      'adopt alerts broken-bootstrap changes cpus hooks interruption protection-own-app refusals settings-in-force shared-cluster two-clusters update-postgres user-defaults verdict',
+      'adopt alerts broken-bootstrap changes cpus hooks interruption protection-own-app refusals settings-in-force shared-cluster tuned-list two-clusters update-postgres user-defaults verdict',
     ),
   },
   usage: {

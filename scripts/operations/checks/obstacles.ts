@@ -1,5 +1,6 @@
 /** Finds what on running servers stands in the way of the declared cluster. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { limitConflict } from '../../../cluster/settings/limit-conflict.js';
 import { hasLogicalReplication, librariesIn } from '../../../cluster/settings/postgres.js';
 import type { Container, Docker } from '../../access/docker.js';
 import { readServerFacts, type ServerFacts } from '../../access/server-facts.js';
@@ -12,7 +13,6 @@ import {
 } from '../settings/declared-settings.js';
 import { merged, someOf, type Findings } from '../../preflight/findings.js';
 import { restartObstacle } from '../../status/starting-standby.js';
-import { limitConflict } from '../members/roll-plan.js';
 import { consumersProblem, consumerWarnings, switchoverRefusals, type Answered } from './slot-checks.js';
 
 type Declared = Pick<HookCluster, 'server' | 'definitions' | 'reloadable' | 'limits' | 'backup'>;
@@ -62,7 +62,9 @@ export async function findServerObstacles(
   const leaving = await askLeaving(containers, cluster, docker);
   const isRolled = staying.some((server) => !isKept(server, cluster));
   const primary = answered.find(({ facts }) => !facts.standby);
-  const conflict = isRolled && primary !== undefined && limitConflict(limitChangesOf(primary.facts, cluster));
+  const leader = primary ?? leaving.answered.find(({ facts }) => !facts.standby);
+  const conflict =
+    isRolled && leader !== undefined && limitConflict(limitChangesOf(leader.facts, cluster), containers.length);
   const refusals = [
     ...answered.flatMap(({ server, facts }) => obstaclesOf(server, facts, cluster)),
     ...(typeof conflict === 'string' ? [conflict] : []),

@@ -1,5 +1,6 @@
 /** Decides the order in which containers are replaced, and whether one can be stopped now. Pure. */
-import type { limitChanges, LimitChange } from '../../../cluster/settings/postgres.js';
+import { limitConflict } from '../../../cluster/settings/limit-conflict.js';
+import type { limitChanges } from '../../../cluster/settings/postgres.js';
 import { rollOrder } from '../../../cluster/roll-order.js';
 import { UserError } from '../../lib/errors.js';
 import type { Container } from '../../access/docker.js';
@@ -10,23 +11,12 @@ import { findNode, primaryOf, type ClusterView, type NodeView } from '../../acce
 /**
  * Whether a lowered limit has to reach the primary before the standbys.
  *
- * @throws UserError when another one is raised at the same time: no order fits both
+ * @throws UserError when another one is raised at the same time, and there is a standby: no order fits both
  */
-export function isPrimaryFirst(changes: ReturnType<typeof limitChanges>): boolean {
-  const conflict = limitConflict(changes);
+export function isPrimaryFirst(changes: ReturnType<typeof limitChanges>, members: number): boolean {
+  const conflict = limitConflict(changes, members);
   if (conflict !== undefined) throw new UserError(conflict);
   return changes.primaryFirst;
-}
-
-/** Why no order of the servers fits these changes; undefined when one does. */
-export function limitConflict({ lowered, raised, conflict }: ReturnType<typeof limitChanges>): string | undefined {
-  if (!conflict) return undefined;
-  const describe = (some: readonly LimitChange[]) =>
-    some.map(({ name, from, to }) => `${name} ${from} -> ${to}`).join(', ');
-  return (
-    `${describe(raised)} is raised, which must reach the standbys first, and ${describe(lowered)} is lowered, which must reach the ` +
-    'primary first; make the two changes in two deploys'
-  );
 }
 
 /** Ids of the members whose containers differ from the declaration. */

@@ -220,6 +220,6 @@ class Replacement {
       const name = String(row['name']);
       return { name, from: String(row['setting']), to: cluster.limits[name] };
     });
-    return isPrimaryFirst(limitChanges(changes)) && !lowersAfterRoll(view);
+    return isPrimaryFirst(limitChanges(changes), view.members.length) && !lowersAfterRoll(view);
   }
 }

@@ -47,6 +47,7 @@ describe('the review of a standby cluster', () => {
 
   it.each([
     ['a roll', { postgresSettings: { max_connections: '120' } }],
+    ["a tuner's list", { postgresSettings: { max_connections: '200', max_worker_processes: '8' } }],
     ['growth', { nodes: 5 }],
     ['the removal of what would be a majority', { nodes: 1 }],
   ])('calls %s Safe, because no quorum is at stake', async (_, edit) => {

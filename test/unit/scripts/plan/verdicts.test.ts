@@ -25,6 +25,19 @@ function judged(changes: ReviewInput['changes'], more: Partial<ReviewInput> = {}
   });
 }
 
+describe('limits that are raised and lowered at once', () => {
+  it.each([
+    [1, 1, false],
+    [1, 3, false],
+    [2, 1, true],
+    [2, 2, true],
+  ])('from %i to %i servers are refused: %s', (before, after, isRefused) => {
+    const tuned = set({ max_connections: '200', max_worker_processes: '8' });
+    const { outcome } = judged(planned({ nodes: before }, { nodes: after, ...tuned }));
+    expect(outcome).toBe(isRefused ? 'refused' : 'succeeds');
+  });
+});
+
 describe('an address beyond loopback', () => {
   const caresOf = (address: string, from: string | undefined, to: string) => {
     const on = (ip?: string) => (ip === undefined ? undefined : { ports: [{ internal: 5432, external: 6432, ip }] });

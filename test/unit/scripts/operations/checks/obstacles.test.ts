@@ -71,9 +71,23 @@ describe('a deploy is refused', () => {
     expect(await refusals(declare({ postgresSettings: { max_prepared_transactions: 1 } }), held)).toBe('');
   });
 
-  it('when one limit is raised and another lowered', async () => {
-    const raised = declare({ postgresSettings: { max_connections: 200 } });
-    expect(await refusals(raised, { running: { max_worker_processes: running('16') } })).toContain('in two deploys');
+  it.each([
+    ['two servers', [1, 2], 2, 'primary', true],
+    ['a shrink to one server', [1, 2], 1, 'primary', true],
+    ['a shrink away from the leader', [1, 2], 1, 'replica1', true],
+    ['one server', [1], 1, 'primary', false],
+    ['a growth from one server', [1], 3, 'primary', false],
+    ['a standby cluster', [1, 2], 2, 'none', false],
+  ])('when one limit is raised and another lowered, if a primary has a standby: %s', async (...row) => {
+    const [, ids, nodes, leader, isRefused] = row;
+    const tuned = declare({ nodes, postgresSettings: { max_connections: 200, max_worker_processes: 8 } });
+    const limits = { max_connections: running('100'), max_worker_processes: running('9') };
+    const docker = fakeDocker([], (name) =>
+      ok(JSON.stringify(facts({ standby: name !== `pgraft-${leader}`, running: limits }))),
+    );
+    const servers = ids.map((id) => deployed(before, id));
+    const found = await findServerObstacles(servers, tuned, docker);
+    expect(found.refusals).toEqual(isRefused ? [expect.stringContaining('in two deploys: first with')] : []);
   });
 
   it('when ALTER SYSTEM overrides a declared setting with another value', async () => {

@@ -38,15 +38,15 @@ describe('isPrimaryFirst (R20)', () => {
   const change = (name: string, from: string, to: string) => ({ name, from, to });
 
   it('when one is lowered, and not when one is raised or none changes', () => {
-    expect(isPrimaryFirst(limitChanges([change('max_connections', '100', '50')]))).toBe(true);
-    expect(isPrimaryFirst(limitChanges([change('max_connections', '100', '200')]))).toBe(false);
-    expect(isPrimaryFirst(limitChanges([]))).toBe(false);
+    expect(isPrimaryFirst(limitChanges([change('max_connections', '100', '50')]), 3)).toBe(true);
+    expect(isPrimaryFirst(limitChanges([change('max_connections', '100', '200')]), 3)).toBe(false);
+    expect(isPrimaryFirst(limitChanges([]), 3)).toBe(false);
   });
 
   it('has no answer to both at once', () => {
     const both = [change('max_connections', '100', '200'), change('max_worker_processes', '8', '4')];
-    expect(() => isPrimaryFirst(limitChanges(both))).toThrow(
-      /^max_connections 100 -> 200 is raised, .* and max_worker_processes 8 -> 4 is lowered, .*two deploys$/,
+    expect(() => isPrimaryFirst(limitChanges(both), 3)).toThrow(
+      /^max_connections 100 -> 200 is raised, .* and max_worker_processes 8 -> 4 is lowered, .*two deploys: /,
     );
   });
 });
@@ -318,6 +318,13 @@ describe('prepareReplacement', () => {
     await rolling(group, 1, { pause, cluster }).work();
     expect(group.done).toEqual(['primary lower']);
     expect(pause.read()).toBeUndefined();
+  });
+
+  it.each([1, 3])('raises and lowers at once on a single server, in a deploy that declares %i', async (servers) => {
+    const group = new FakeGroup(1);
+    const cluster = declared(servers, { limits: { max_connections: '50', max_worker_processes: '16' } }, 'new');
+    await rolling(group, 1, { cluster }).work();
+    expect(group.done).toContain('primary lower');
   });
 
   it('replaces nothing where settings are raised and lowered at once', async () => {
