@@ -4,7 +4,7 @@ import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import type { Live } from '../access/open.js';
 import { changesOf, obstaclesOf, type Change, type DatabaseChange } from './changes.js';
-import { describeChange } from './describe.js';
+import { describeChange, describeRegrant, keepingATable } from './describe.js';
 import { readExisting } from './existing.js';
 import { newPassword } from './passwords.js';
 import { awaitPrimary, inEachDatabase, superuserPassword, type Query } from './session.js';
@@ -51,8 +51,18 @@ export async function reconcile(declared: Catalog, tools: ReconcileTools): Promi
       const left = changes.flatMap((change) => describeChange(change) ?? []).join('; ');
       throw new UserError(`these changes do not last: ${left}; stop what undoes them, then deploy again`);
     }
+    // first, since the next run cannot tell what an interrupted one has done. npm start shows a hook's warnings
+    for (const line of warningsOf(changes)) tools.report.note(`warning: ${line}`);
     await applyChanges(changes, tasksOf(declared, existing, changes), declared, tools);
   }
+}
+
+function warningsOf(changes: readonly Change[]): string[] {
+  const regrants = changes.flatMap((change) => describeRegrant(change) ?? []);
+  return [
+    ...regrants.map((words) => `the declaration ${words}`),
+    ...(regrants.length === 0 ? [] : [`to ${keepingATable}`]),
+  ];
 }
 
 async function applyChanges(

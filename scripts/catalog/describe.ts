@@ -1,6 +1,7 @@
 /** A change of a role or a database in words. Pure. */
 import { connectGroup, shownName } from '../../cluster/catalog.js';
 import type { Change } from './changes.js';
+import { foundName, namesOf } from './found-names.js';
 import { attributeWords } from './statements.js';
 
 /** Undefined for a change that only serves another one, which is described. */
@@ -65,4 +66,19 @@ export function describeChange(change: Change): string | undefined {
     case 'share-tables':
       return `lets the readers of ${subject} read all its tables, future ones too`;
   }
+}
+
+/** Follows "to". A REVOKE from a group does not last, and no field leaves a table out. */
+export const keepingATable =
+  'keep a table from a role, give it grants in place of readOnly and readWrite, as in docs/reference/roles.md#keep-a-table-from-a-role';
+
+/** Undefined unless `change` gives present readers or writers something that exists, and that they lack. */
+export function describeRegrant(change: Change): string | undefined {
+  if ((change.kind !== 'share-tables' && change.kind !== 'share-rows') || change.regranted === undefined)
+    return undefined;
+  const objects = namesOf(change.regranted, ({ schema, relation }) =>
+    relation === null ? `schema ${foundName(schema)}` : `${foundName(schema)}.${foundName(relation)}`,
+  );
+  const [who, verb] = change.kind === 'share-tables' ? ['readers', 'read'] : ['writers', 'write'];
+  return `lets the ${who} of ${shownName(change.database)} ${verb} ${objects}`;
 }

@@ -7,6 +7,7 @@ import {
   writeGroup,
   type Catalog,
 } from '../../cluster/catalog.js';
+import type { Some } from './found-names.js';
 import { offersSql, readInstalled, type InstalledExtension, type Offer } from './installed-extensions.js';
 import { hasCertificateSql } from './passwords.js';
 import { inEachDatabase, type Query } from './session.js';
@@ -56,16 +57,19 @@ export interface ExistingDatabase {
   readonly connecting: readonly string[];
 }
 
+/** Schemas, which have no `relation`, and tables, views and sequences. */
+export type Lacking = Some<{ readonly schema: string; readonly relation: string | null }>;
+
 /** What is inside a database. */
 export interface Contents {
-  /** How many schemas, tables, views and sequences its read group cannot read. */
-  readonly unreadable: number;
+  /** The schemas, tables, views and sequences that its read group cannot read. */
+  readonly unreadable: Lacking;
   /** The roles that own any of those, readable or not. */
   readonly owners: readonly string[];
   /** The roles whose future schemas, tables and sequences its read group can read. */
   readonly covered: readonly string[];
-  /** How many tables, views and sequences its write group lacks a right on. */
-  readonly unwritable: number;
+  /** The tables, views and sequences that its write group lacks a right on. */
+  readonly unwritable: Lacking;
   /** The roles whose future tables and sequences its write group can write. */
   readonly coveredForWrites: readonly string[];
   /** The functions with SECURITY DEFINER that only their schema keeps from PUBLIC. */

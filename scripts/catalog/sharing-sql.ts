@@ -1,6 +1,7 @@
 /** The SQL that reads, gives and takes the rights of the groups behind `readOnly` and `readWrite`. Pure. */
 import { readGroup, writeGroup } from '../../cluster/catalog.js';
 import { escapeIdentifier as quoted, escapeLiteral as literal } from '../access/sql.js';
+import { mostNames } from './found-names.js';
 import type { SharingChange } from './sharing.js';
 import type { Step } from './statements.js';
 
@@ -10,10 +11,11 @@ const schemasSql = `select oid, nspname, nspowner from pg_namespace where nspnam
 function readObjectsSql(reader: string): string {
   return `
     select 'usage' as privilege, format('schema %I', nspname) as object, nspowner as owner,
-           has_schema_privilege(${reader}, oid, 'usage') as granted
+           nspname, null::name as relname, null::oid as relation, has_schema_privilege(${reader}, oid, 'usage') as granted
       from (${schemasSql}) s
     union all
-    select 'select', format('table %I.%I', nspname, relname), relowner, has_table_privilege(${reader}, c.oid, 'select')
+    select 'select', format('table %I.%I', nspname, relname), relowner,
+           nspname, relname, c.oid, has_table_privilege(${reader}, c.oid, 'select')
       from pg_class c join (${schemasSql}) s on s.oid = relnamespace where relkind in ('r', 'p', 'v', 'm', 'f', 'S')`;
 }
 
@@ -26,6 +28,7 @@ function writtenObjectsSql(writer: string): string {
   return `
     select case relkind when 'S' then 'usage' else 'insert, update, delete' end as privilege,
            format('%s %I.%I', case relkind when 'S' then 'sequence' else 'table' end, nspname, relname) as object,
+           relowner as owner, nspname, relname, c.oid as relation,
            case relkind when 'S' then has_sequence_privilege(${writer}, c.oid, 'usage')
                         else ${['insert', 'update', 'delete'].map(has).join(' and ')} end as granted
       from pg_class c join (${schemasSql}) s on s.oid = relnamespace
@@ -57,15 +60,30 @@ function coveredSql(group: string, defaults: Defaults): string {
      group by defaclrole having count(*) = ${defaults.length}`;
 }
 
+/**
+ * A value of Lacking. The names that fit should be those of a REVOKE, so partitions come last, and before them the objects
+ * of an owner that is not `covered`, which may never have had the right.
+ */
+function lackingSql(objects: string, covered: string): string {
+  return `
+    select json_build_object('number', count(*), 'first', coalesce(json_agg(one order by place) filter (where place <= ${mostNames}), '[]'))
+      from (select json_build_object('schema', nspname, 'relation', relname) as one,
+                   row_number() over (order by coalesce(relation in (select inhrelid from pg_inherits), false),
+                                               pg_get_userbyid(owner) not in (table ${covered}), nspname, relname nulls first) as place
+              from ${objects} where granted is not true) lacking`;
+}
+
 /** One row of Contents. It takes the names of the read group and of the write group. */
 export const contentsSql = `
   with reader as (select oid from pg_roles where rolname = $1), writer as (select oid from pg_roles where rolname = $2),
-       objects as (${readObjectsSql('(table reader)')})
-  select (select count(*)::int from objects where granted is not true) as unreadable,
-         (select count(*)::int from (${writtenObjectsSql('(table writer)')}) o where granted is not true) as unwritable,
+       objects as (${readObjectsSql('(table reader)')}), written as (${writtenObjectsSql('(table writer)')}),
+       covered as (${coveredSql('(table reader)', readDefaults)}),
+       covered_for_writes as (${coveredSql('(table writer)', writeDefaults)})
+  select (${lackingSql('objects', 'covered')}) as unreadable,
+         (${lackingSql('written', 'covered_for_writes')}) as unwritable,
          array(select distinct pg_get_userbyid(owner)::text from objects) as owners,
-         array(${coveredSql('(table reader)', readDefaults)}) as covered,
-         array(${coveredSql('(table writer)', writeDefaults)}) as "coveredForWrites",
+         array(table covered) as covered,
+         array(table covered_for_writes) as "coveredForWrites",
          array(select distinct format('%I.%I', nspname, proname) from pg_proc p join (${schemasSql}) s on s.oid = pronamespace
                 where prosecdef and prorettype not in ('trigger'::regtype, 'event_trigger'::regtype)
                   and has_function_privilege('public', p.oid, 'execute')

@@ -1,13 +1,20 @@
 /** What the groups behind `readOnly` and `readWrite` lack in their databases, and hold in others. Pure. */
 import { readDatabases, readGroup, writeGroup, writtenDatabases, type Catalog } from '../../cluster/catalog.js';
 import { groupsOf } from '../../cluster/settings/catalog.js';
-import type { Existing } from './existing.js';
+import type { Existing, Lacking } from './existing.js';
+
+interface Sharing {
+  readonly database: string;
+  readonly creators: readonly string[];
+  /** What the group gets although it is not new, and so may have lost by a REVOKE. @default - nothing */
+  readonly regranted?: Lacking;
+}
 
 export type SharingChange =
   /** Its read group gets what exists, and what `creators` will create. */
-  | { readonly kind: 'share-tables'; readonly database: string; readonly creators: readonly string[] }
+  | (Sharing & { readonly kind: 'share-tables' })
   /** The same for its write group. */
-  | { readonly kind: 'share-rows'; readonly database: string; readonly creators: readonly string[] }
+  | (Sharing & { readonly kind: 'share-rows' })
   /** `group` is named after another database, of which this one is a copy or has had the name. */
   | { readonly kind: 'unshare'; readonly database: string; readonly group: string; readonly isOpen: boolean };
 
@@ -22,17 +29,20 @@ export function sharingChanges(declared: Catalog, existing: Existing): SharingCh
     const contents = existing.contents.get(database);
     const creators = creatorsIn(database, declared, existing);
     const isRead =
-      contents?.unreadable === 0 &&
+      contents?.unreadable.number === 0 &&
       creators.every((role) => contents.covered.includes(role)) &&
       existing.databases.get(database)?.connecting.includes(readGroup(database)) === true;
     // a superuser's next table may be an extension's, whose rows say what to run as the superuser
     const ordinary = creators.filter((role) => !staysSuperuser(role, declared, existing));
-    const isWritten = contents?.unwritable === 0 && ordinary.every((role) => contents.coveredForWrites.includes(role));
+    const isWritten =
+      contents?.unwritable.number === 0 && ordinary.every((role) => contents.coveredForWrites.includes(role));
+    const regranting = (group: string, regranted: Lacking | undefined) =>
+      regranted !== undefined && regranted.number > 0 && existing.roles.has(group) && { regranted };
+    const reads = { database, creators, ...regranting(readGroup(database), contents?.unreadable) };
+    const writes = { database, creators: ordinary, ...regranting(writeGroup(database), contents?.unwritable) };
     return [
-      ...(isRead ? [] : [{ kind: 'share-tables', database, creators } as const]),
-      ...(isWritten || !written.includes(database)
-        ? []
-        : [{ kind: 'share-rows', database, creators: ordinary } as const]),
+      ...(isRead ? [] : [{ kind: 'share-tables', ...reads } as const]),
+      ...(isWritten || !written.includes(database) ? [] : [{ kind: 'share-rows', ...writes } as const]),
     ];
   });
 }

@@ -12,6 +12,7 @@ import { asDeployed } from './deployed-catalog.js';
 import { describeDrift, driftOf, isLeftOver } from './drift.js';
 import { count, list, listSome } from './format.js';
 import { accessRemarks, definerWarnings } from './other-access.js';
+import { regrantLines } from './regrants.js';
 import { renameWarnings } from './renames.js';
 import { loginsUsing, worldAfter, worldOf, type World } from './rights.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
@@ -130,6 +131,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
     ),
     warnings: [
       ...(runs && byHand.length > 0 ? [`${sentence} The deploy reverts that; to keep it, declare it.`] : []),
+      ...(runs ? regrantLines(due, drift, 'The deploy') : []),
       ...(weakenings.length > 0 ? [`Rights or guarantees change: ${listSome(weakenings)}.`] : []),
       ...sessions.warnings,
       ...(facts.access?.warnings ?? []),
@@ -141,6 +143,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
     ],
     remarks: [
       ...(!runs && byHand.length > 0 ? [`${sentence} This plan leaves that as it is; ${repair} reverts it.`] : []),
+      ...(runs ? [] : regrantLines(due, drift, `Unlike this plan, ${repair}`)),
       ...(runs || left.length === 0 ? [] : [`Unlike this plan, ${repair} also ${listSome(left)}.`]),
       ...(runs && existing !== undefined ? accessRemarks(planned.before, after, existing) : []),
       ...(gone.length === 0

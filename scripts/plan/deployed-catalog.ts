@@ -30,8 +30,12 @@ export function asDeployed(declared: Catalog, former: readonly string[] = []): E
   const creators = (kind: 'share-tables' | 'share-rows', database: string) =>
     made.flatMap((change) => (change.kind === kind && change.database === database ? change.creators : []));
   const contentsOf = (database: string) => ({
-    ...{ unreadable: 0, owners: [], covered: creators('share-tables', database) },
-    ...{ unwritable: 0, coveredForWrites: creators('share-rows', database), privateDefiners: [] },
+    ...{ unreadable: { number: 0, first: [] }, owners: [], covered: creators('share-tables', database) },
+    ...{
+      unwritable: { number: 0, first: [] },
+      coveredForWrites: creators('share-rows', database),
+      privateDefiners: [],
+    },
   });
   const installedIn = (database: Catalog['databases'][number]) =>
     extensionsOf(database).map(({ name, schema = 'public', version = 'the installed version' }) => ({

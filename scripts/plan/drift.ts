@@ -45,7 +45,7 @@ export function isLeftOver({ kind }: Change): boolean {
   return kind === 'remove-password' || kind === 'share-extension' || kind === 'unshare';
 }
 
-/** What somebody did, so that `change` is needed; undefined if another change tells that. */
+/** What somebody did, so that `change` is needed; undefined if another change tells that, or regrantLines(). */
 export function describeDrift(change: Change): string | undefined {
   const subject = ownerOf(change);
   switch (change.kind) {
@@ -53,6 +53,8 @@ export function describeDrift(change: Change): string | undefined {
     case 'drop-database':
     case 'remove-password':
     case 'share-extension':
+    case 'share-rows':
+    case 'share-tables':
     case 'unshare':
       return undefined;
     case 'create-role':
@@ -83,10 +85,6 @@ export function describeDrift(change: Change): string | undefined {
       return `${subject} has the extension ${shownName(change.extension)} in schema ${shownName(change.from)}`;
     case 'update-extension':
       return `${subject} has the extension ${shownName(change.extension)} at version ${change.from}`;
-    case 'share-rows':
-      return `${subject} has tables or owners that readWrite does not cover`;
-    case 'share-tables':
-      return `${subject} has tables or owners that readOnly does not cover`;
   }
 }
 

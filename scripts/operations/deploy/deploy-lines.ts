@@ -15,10 +15,11 @@ export function terraformLine(printed: string): string {
 /** The line to show for a finished step or a note; undefined for all other output. */
 export function finishedIn(printed: string, prefix: string): string | undefined {
   const line = terraformLine(printed);
-  const step = /\(local-exec\):\s+(✓ .+)$/.exec(line)?.[1];
-  if (step !== undefined) return preliminary.test(step) ? undefined : step;
+  // first, because a warning may name a table that is called like a step
   const note = noteIn(printed);
   if (note !== undefined) return note;
+  const step = /\(local-exec\):\s+(✓ .+)$/.exec(line)?.[1];
+  if (step !== undefined) return preliminary.test(step) ? undefined : step;
   const [, server] = /docker_volume\.(\w+)_data: Destruction complete/.exec(line) ?? [];
   return server === undefined ? undefined : `✓ volume ${prefix}-${server}-data is deleted`;
 }

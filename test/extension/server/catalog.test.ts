@@ -55,6 +55,8 @@ describe('the example', () => {
       },
     );
     expect(await deploy(example)).toEqual([
+      'warning: the declaration lets the readers of shop read first.t',
+      expect.stringContaining('warning: to keep a table from a role'),
       'changes role analyst to LOGIN NOSUPERUSER',
       'gives role cdc a password',
       'analyst loses its membership of pg_write_all_data',

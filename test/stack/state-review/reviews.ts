@@ -147,8 +147,8 @@ function inForce(declared: Catalog): Existing {
   });
   const covered = ['postgres', ...roles.map(({ name }) => name)];
   const contents = {
-    unreadable: 0,
-    unwritable: 0,
+    unreadable: { number: 0, first: [] },
+    unwritable: { number: 0, first: [] },
     owners: [],
     covered,
     coveredForWrites: covered,

@@ -42,8 +42,8 @@ function inForce(analyst: Partial<ExistingRole> = {}, shop: Partial<ExistingData
     ...{ publicRights: [], connecting, ...shop },
   };
   const contents = {
-    ...{ unreadable: 0, owners: [], covered: ['shop', 'postgres'] },
-    ...{ unwritable: 0, coveredForWrites: [], privateDefiners: [] },
+    ...{ unreadable: { number: 0, first: [] }, owners: [], covered: ['shop', 'postgres'] },
+    ...{ unwritable: { number: 0, first: [] }, coveredForWrites: [], privateDefiners: [] },
   };
   const trgm = {
     name: 'pg_trgm',

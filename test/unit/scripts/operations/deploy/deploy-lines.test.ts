@@ -39,3 +39,8 @@ describe('the output of a deploy', () => {
     expect(progressIn('anything else')).toBeUndefined();
   });
 });
+
+it('shows a warning whole although it names a table that is called like a step', () => {
+  const warning = 'warning: the declaration lets the readers of shop read public.salaries, public."(local-exec): ✓ x"';
+  expect(finishedIn(`terraform_data.catalog (local-exec): ${warning}`, 'two')).toBe(warning);
+});
