@@ -5,6 +5,7 @@ import { decodeLogins } from '../../cluster/role-credentials.js';
 import { changesOf } from '../catalog/changes.js';
 import { describeChange } from '../catalog/describe.js';
 import type { Existing } from '../catalog/existing.js';
+import { describeJobs, lockedRoles, type Jobs } from '../catalog/jobs.js';
 import type { Owned } from '../catalog/owned.js';
 import type { AccessReview } from './access.js';
 import { ownershipWarnings } from './demotions.js';
@@ -82,6 +83,8 @@ export interface CatalogFacts {
   readonly obstacles: readonly string[];
   /** What the roles of demotions() own. @default - nothing is known of */
   readonly owned?: readonly Owned[] | undefined;
+  /** Those of the roles that the deploy locks. @default - they were not read */
+  readonly jobs?: Jobs | undefined;
   /** @default - none is known of */
   readonly sessions?: OpenSessions | undefined;
   /** @default - no address changes */
@@ -133,6 +136,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(runs && byHand.length > 0 ? [`${sentence} The deploy reverts that; to keep it, declare it.`] : []),
       ...(runs ? regrantLines(due, drift, 'The deploy') : []),
       ...(weakenings.length > 0 ? [`Rights or guarantees change: ${listSome(weakenings)}.`] : []),
+      ...describeJobs(lockedRoles(changes), facts.jobs).map((line) => `${line}.`),
       ...sessions.warnings,
       ...(facts.access?.warnings ?? []),
       ...(runs ? certificateWarnings(after, present) : []),

@@ -78,7 +78,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   consumers: { long: ['faults/consumers'] },
   roles: {
     long: [
-      ...inside('extension/server', 'catalog-exceptions catalog-extensions catalog-packages'),
+      ...inside('extension/server', 'catalog-exceptions catalog-extensions catalog-jobs catalog-packages'),
       'cluster/roles',
       'cluster/client-certificates',
       'cluster/role-sessions',

@@ -10,6 +10,7 @@ import { primaryOf } from '../../access/view.js';
 import { installed } from '../../access/image/paths.js';
 import { changesOf, obstaclesOf, type Change } from '../../catalog/changes.js';
 import { nothingExists, readExisting, type Existing } from '../../catalog/existing.js';
+import { lockedRoles, readJobs, type Jobs } from '../../catalog/jobs.js';
 import { readOwned, type Owned } from '../../catalog/owned.js';
 import { readLogins, unknownRolePassword } from '../../catalog/passwords.js';
 import { queryOf, type Query } from '../../catalog/session.js';
@@ -41,6 +42,7 @@ interface Reading {
   readonly existing: Existing | undefined;
   readonly obstacles?: readonly string[];
   readonly owned?: readonly Owned[];
+  readonly jobs?: Jobs;
   readonly sessions?: OpenSessions;
   readonly unwritable?: readonly string[];
   readonly unchecked?: readonly string[];
@@ -59,6 +61,7 @@ export async function checkCatalog(
   const {
     existing,
     owned,
+    jobs,
     sessions,
     obstacles = [],
     unwritable = [],
@@ -74,6 +77,7 @@ export async function checkCatalog(
     existing,
     trustsState,
     owned,
+    jobs,
     sessions,
     obstacles: [...(believed ? obstaclesOf(planned.after, believed, isProtected) : []), ...obstacles],
     repair: commandName('start'),
@@ -140,11 +144,13 @@ async function readPrimary(
   const existing = await readExisting(both, query);
   if (!runs) return { existing };
   const mayChangeImage = changes.nodes.some(({ action }) => action === 'replaced');
+  const due = changesOf(after, existing);
   return {
     existing: mayChangeImage
       ? { ...existing, available: await extensionsInImage(after, context), offers: undefined }
       : existing,
-    obstacles: await refusedSettings(changesOf(after, existing), query),
+    obstacles: await refusedSettings(due, query),
+    jobs: await readJobs(lockedRoles(due), existing, query),
     owned: await readOwned(demotions(...worldsOf(planned, existing)), existing, query),
   };
 }

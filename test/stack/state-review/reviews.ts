@@ -90,7 +90,7 @@ export function fullReview(json: string): Review {
       hasHosts: machines !== undefined,
     });
     const obstacles = obstaclesOf(planned.after, existing, changes.protection.before || changes.protection.after);
-    return reviewCatalog(planned, { existing, access, obstacles, repair: 'start' });
+    return reviewCatalog(planned, { existing, access, obstacles, jobs: { found: [], unread: [] }, repair: 'start' });
   };
   const planned = plannedCatalog(plan);
   return review({

@@ -42,7 +42,7 @@ export const suites: readonly Suite[] = [
     name: 'logins',
     tests: [
       ...inside('cluster', 'access client-certificates pooler-logins role-sessions roles team-secrets tls'),
-      ...inside('extension/server', 'catalog-exceptions catalog-extensions catalog-packages tls'),
+      ...inside('extension/server', 'catalog-exceptions catalog-extensions catalog-jobs catalog-packages tls'),
       'extension/node/access',
     ],
   },

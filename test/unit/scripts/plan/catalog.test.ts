@@ -89,7 +89,7 @@ function asDeployed(settings: CatalogSettings): Existing {
 function reviewed(from: CatalogSettings, to: CatalogSettings, existing: Existing | undefined, isProtected = false) {
   const after = catalogOf(to);
   const obstacles = existing === undefined || after === undefined ? [] : obstaclesOf(after, existing, isProtected);
-  return reviewOfCatalogs(catalogOf(from), after, { existing, obstacles });
+  return reviewOfCatalogs(catalogOf(from), after, { existing, obstacles, jobs: existing && { found: [], unread: [] } });
 }
 
 describe('the review of roles and databases', () => {
@@ -238,6 +238,24 @@ it('says whom login: false does not lock out', () => {
     expect.stringContaining('the rights of web stay valid'),
     expect.stringContaining('neither does login: false: web keeps the rights of shop.'),
   ]);
+});
+
+describe('the jobs of a role that is locked', () => {
+  const locked = withAnalyst({ login: false });
+
+  it('are not taken for none without a server to ask', () => {
+    expect(reviewed(example, locked, undefined).cares).toContain(
+      'login: false stops any job or background worker of analyst, and those were not read.',
+    );
+  });
+
+  it('are named up to a limit', () => {
+    const found = Array.from({ length: 500 }, (_, n) => ({ role: 'analyst', words: `job ${n}` }));
+    const facts = { existing: inForce(), obstacles: [], jobs: { found, unread: [] } };
+    expect(reviewOfCatalogs(catalogOf(example), catalogOf(locked), facts).cares).toContainEqual(
+      expect.stringMatching(/^login: false stops job 0 .* job 19 \(as analyst\) and 480 more; /),
+    );
+  });
 });
 
 describe('a change by hand', () => {
