@@ -4,6 +4,7 @@ import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import type { Live } from '../access/open.js';
 import { changesOf, obstaclesOf, type Change, type DatabaseChange } from './changes.js';
+import { idleCreateDatabase } from './create-database.js';
 import { describeChange, describeRegrant, keepingATable } from './describe.js';
 import { readExisting, type Existing } from './existing.js';
 import { describeJobs, lockedRoles, readJobs } from './jobs.js';
@@ -53,17 +54,24 @@ export async function reconcile(declared: Catalog, tools: ReconcileTools): Promi
       throw new UserError(`these changes do not last: ${left}; stop what undoes them, then deploy again`);
     }
     // first, since the next run cannot tell what an interrupted one has done. npm start shows a hook's warnings
-    for (const line of await warningsOf(changes, existing, tools.query)) tools.report.note(`warning: ${line}`);
+    for (const line of await warningsOf(changes, declared, existing, tools.query))
+      tools.report.note(`warning: ${line}`);
     await applyChanges(changes, tasksOf(declared, existing, changes), declared, tools);
   }
 }
 
-async function warningsOf(changes: readonly Change[], existing: Existing, query: Query): Promise<string[]> {
+async function warningsOf(
+  changes: readonly Change[],
+  declared: Catalog,
+  existing: Existing,
+  query: Query,
+): Promise<string[]> {
   const locked = lockedRoles(changes);
   const jobs = await explained('the jobs of the roles cannot be read', readJobs(locked, existing, query));
   const regrants = changes.flatMap((change) => describeRegrant(change) ?? []);
   return [
     ...describeJobs(locked, jobs),
+    ...idleCreateDatabase(declared, existing, changes).flatMap(({ words, isNew }) => (isNew ? words : [])),
     ...regrants.map((words) => `the declaration ${words}`),
     ...(regrants.length === 0 ? [] : [`to ${keepingATable}`]),
   ];

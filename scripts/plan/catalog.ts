@@ -3,6 +3,7 @@ import { decodeCatalog, shownName, type Catalog } from '../../cluster/catalog.js
 import { hookAddress } from '../../cluster/hooks.js';
 import { decodeLogins } from '../../cluster/role-credentials.js';
 import { changesOf } from '../catalog/changes.js';
+import { idleCreateDatabase } from '../catalog/create-database.js';
 import { describeChange } from '../catalog/describe.js';
 import type { Existing } from '../catalog/existing.js';
 import { describeJobs, lockedRoles, type Jobs } from '../catalog/jobs.js';
@@ -120,6 +121,10 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
   const weakenings = changes.flatMap((change) => catalogWeakening(change, planned.before.roles) ?? []);
   const sentence = `Changed by hand: ${listSome(byHand)}.`;
   const described = [...new Set(lines)];
+  const idle = (isNew: boolean) => {
+    const all = idleCreateDatabase(after, present, changes).filter((one) => one.isNew === isNew);
+    return all.length === 0 ? [] : [`${listSome(all.map(({ words }) => words))}.`];
+  };
   const sessions =
     existing && facts.sessions
       ? reviewSessions(facts.sessions, { declared: after, existing, due, repair: runs ? undefined : repair })
@@ -144,6 +149,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(existing === undefined ? [] : definerWarnings(now, then, existing)),
       ...ownershipWarnings(owned, then),
       ...renameWarnings(planned, existing),
+      ...idle(true),
     ],
     remarks: [
       ...(!runs && byHand.length > 0 ? [`${sentence} This plan leaves that as it is; ${repair} reverts it.`] : []),
@@ -159,6 +165,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(facts.access?.remarks ?? []),
       ...releaseRemarks(released, then),
       ...lockRemarks(now, then),
+      ...idle(false),
     ],
     obstacles: runs ? obstacles : [],
   };

@@ -264,3 +264,28 @@ it('resets and sets custom settings in any spelling', async () => {
   await deploy(all({ 'app.tenantId': '2' }));
   expect(await stored()).toEqual([{ setconfig: ['app.tenantid=2'] }]);
 });
+
+it("lets a migration role copy a template with a superuser's extension, once the role that it works as may", async () => {
+  const tester = { memberOf: ['lab'], settings: { role: 'lab' }, createDatabase: true };
+  const databases = { lab_template: { owner: 'lab', extensions: ['earthdistance'] } };
+  const copy = 'create database test_lab template lab_template';
+  expect(await deploy({ roles: { lab: {}, tester }, databases })).toContain(
+    'warning: createDatabase does nothing for tester, whose sessions work as lab; declare it for lab',
+  );
+  expect(await ask('tester', 'postgres', copy)).toEqual(denied);
+  expect(await deploy({ roles: { lab: { createDatabase: true }, tester }, databases })).toEqual([
+    'changes role lab to CREATEDB',
+  ]);
+  expect(await ask('tester', 'postgres', copy)).toBe('undefined');
+  expect(await ask('tester', 'test_lab', 'select earth()')).toBe('6378168');
+});
+
+it("finds an extension's functions and operators once its schema is on the role's search_path", async () => {
+  const databases = { words: { owner: 'app', extensions: [{ name: 'pg_trgm', schema: 'extensions' }] } };
+  const text = "select similarity('a', 'a') = 1 and 'a' % 'a'::text";
+  await deploy({ roles: { finder: { readOnly: ['words'] } }, databases });
+  expect(await ask('finder', 'words', text)).toContain('does not exist');
+  const settings = { search_path: '"$user", public, extensions' };
+  await deploy({ roles: { finder: { readOnly: ['words'], settings } }, databases });
+  expect(await ask('finder', 'words', text)).toBe('true');
+});

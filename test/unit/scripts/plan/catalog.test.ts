@@ -258,6 +258,23 @@ describe('the jobs of a role that is locked', () => {
   });
 });
 
+describe('createDatabase of a role that works as another', () => {
+  const migrator = { memberOf: ['shop'], settings: { role: 'shop' } };
+  const declaring = (shop: object, own: object) => ({ roles: { shop, migrator: { ...migrator, ...own } } });
+  const [without, idle] = [declaring({}, {}), declaring({}, { createDatabase: true })];
+  const words = 'createDatabase does nothing for migrator, whose sessions work as shop; declare it for shop.';
+
+  it('is a warning when it is declared, and a remark from then on', () => {
+    expect(reviewed(without, idle, asDeployed(without))).toMatchObject({ outcome: 'succeeds', cares: [words] });
+    expect(reviewed(idle, idle, asDeployed(idle))).toMatchObject({ level: 'none', remarks: [words] });
+  });
+
+  it('is not mentioned if that role has it too', () => {
+    const both = declaring({ createDatabase: true }, { createDatabase: true });
+    expect(reviewed(without, both, asDeployed(without))).toMatchObject({ cares: [], remarks: [] });
+  });
+});
+
 describe('a change by hand', () => {
   const tampered = inForce({ superuser: true });
   const named = 'Changed by hand: role analyst has SUPERUSER.';
