@@ -13,9 +13,11 @@ import {
   extendedDatabase,
   watchfulCode,
 } from '../../support/extended-database.js';
+import { expectWhole } from '../../support/lived-in/check.js';
+import { fillLivedIn } from '../../support/lived-in/contents.js';
 import { NodeContainer } from '../../support/node-container.js';
 
-const roles = `create role shop login; create role web login in role shop; create role analyst login;
+const roles = `create role shop login; create role web login; create role analyst login; create role clerk;
   create role pgraft_read_shop; create role "Team" nologin; create role team_login login in role "Team"`;
 const libraries = 'timescaledb,pg_cron';
 
@@ -60,10 +62,39 @@ async function make(name: string, script: string, options = ''): Promise<void> {
 
 async function copy(name: string, into: string, { owner = 'shop', change = (dump: Dump) => dump } = {}) {
   const destination = await readDestination(primary, into);
-  const dump = change(await dumpDatabase(source, await findFormerDatabase(source, name), destination.roles));
+  const dump = change(await dumpDatabase(source, await findFormerDatabase(source, name), destination));
   const warnings = await loadCopy({ dump, source, primary, owner: await findOwner(primary, name, owner), into });
   return { warnings, leftOut: [...dump.contents.ofCron, ...dump.plan.leftOut] };
 }
+
+/** The database's path would find the wrong loud(). Each function in "Own" logs who runs it, and some would hide built-in ones. */
+const pathlessCode = `
+  alter database pathless set search_path = public;
+  alter role shop in database pathless set search_path = "Own", pg_catalog, public;
+  set role shop;
+  create schema "Own";
+  set search_path = "Own", public;
+  create function public.loud(text) returns text immutable return 'wrong';
+  create function loud(text) returns text immutable language plpgsql
+    as $$ begin raise log 'loud was run by %', session_user; return upper($1); end $$;
+  create function public.shout(text) returns text immutable language sql set search_path from current as 'select loud($1)';
+  create function doubled(text) returns text immutable return $1 || $1;
+  create function public.twice(text) returns text language sql as 'select doubled($1)';
+  create function public.own() returns int set search_path = pg_catalog return 1;
+  create table public.words (word text check (shout(word) <> ''), shouted text generated always as (shout(word)) stored,
+    repeated text generated always as (twice(word)) stored);
+  insert into words values ('a');
+  create index on words (shout(word));
+  create materialized view public.summary as select shout(word) from words;
+  alter function shout reset search_path;
+  create view public.sized as select cardinality(array[word]) from words;
+  create function cardinality(text[]) returns int language plpgsql
+    as $$ begin raise log 'cardinality was run by %', session_user; return 0; end $$;
+  create function format(text, oid, text) returns text language plpgsql
+    as $$ begin raise log 'format was run by %', session_user; return ''; end $$;
+  create function lo_create(oid) returns oid language plpgsql
+    as $$ begin raise log 'lo_create was run by %', session_user; return 0; end $$;
+  select lo_from_bytea(0, 'large')`;
 
 const databases = async () => sql(primary, 'postgres', 'select datname from pg_database order by 1');
 
@@ -92,6 +123,35 @@ describe('a copy', () => {
     expect(await copy('watched', 'watched_before')).toEqual({ warnings: [], leftOut: ['EVENT TRIGGER on_ddl'] });
     expect(node.log()).toContain('watch ran as shop');
     expect(await sql(primary, 'watched_before', 'table summary; copy guarded (id) to stdout')).toBe('3\n1\n2');
+  });
+
+  it('of the lived-in database is whole', async () => {
+    await sql(source, 'postgres', 'create database shop owner shop');
+    await fillLivedIn(async (script) => sql(source, 'shop', script), 'basic');
+    expect(await copy('shop', 'shop_before')).toEqual({ warnings: [], leftOut: [] });
+    const expected = { part: 'basic', wasLoaded: true, isShared: false } as const;
+    await expectWhole(async (script) => sql(primary, 'shop_before', script), expected);
+  });
+
+  it("finds what a function names on the owner's path, which no session of a superuser gets", async () => {
+    await make('pathless', pathlessCode);
+    expect(await copy('pathless', 'pathless_before')).toEqual({
+      warnings: [],
+      leftOut: ['the settings of role shop for this database'],
+    });
+    const runs = new Set(node.log().match(/(?<=LOG: +)\w+ was run by \w+$/gm));
+    expect(runs).toEqual(new Set(['loud was run by shop']));
+    const facts = `
+      set role shop; set search_path = "Own", public; table words; table summary; table sized;
+      select proname, provolatile, proconfig from pg_proc where proname in ('shout', 'twice', 'own') order by 1`;
+    expect((await sql(primary, 'pathless_before', facts)).split('\n')).toEqual([
+      'a|A|aa',
+      'A',
+      '1',
+      'own|v|{search_path=pg_catalog}',
+      'shout|i|',
+      'twice|v|',
+    ]);
   });
 
   it('is open only to the owner, has the grants of roles that exist, and changes no role', async () => {

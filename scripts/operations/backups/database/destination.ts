@@ -17,6 +17,8 @@ export interface Names {
 export interface Destination {
   readonly databases: readonly { readonly name: string; readonly owner: string; readonly bytes: number }[];
   readonly roles: readonly string[];
+  /** That of the server's configuration. */
+  readonly searchPath: string;
   /** The setting max_wal_size, in bytes. */
   readonly wal: number;
   readonly workers: readonly { readonly name: string; readonly setting: string }[];
@@ -28,6 +30,8 @@ const destinationSql = `
   select array(select json_build_object('name', datname, 'owner', pg_get_userbyid(datdba), 'bytes', pg_database_size(oid))
                  from pg_database) as databases,
          array(select rolname from pg_roles) as roles,
+         coalesce((select setting from pg_file_settings where lower(name) = 'search_path' order by seqno desc limit 1),
+                  (select boot_val from pg_settings where name = 'search_path')) as "searchPath",
          pg_size_bytes(current_setting('max_wal_size')) as wal,
          array(select to_json(w) from (${workerSettingsSql}) w) as workers,
          exists (select from pg_hba_file_rules where 'map=pgraft_restore' = any (options)) as "takesCopies"`;

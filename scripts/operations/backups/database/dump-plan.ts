@@ -15,6 +15,8 @@ export interface DumpObjects {
 
 /** Each list is one for `pg_restore --use-list`. */
 export interface DumpPlan {
+  /** With their owners. They run no code, and the owner's code may read them. */
+  readonly largeObjects: string;
   /** All that can run code: definitions, rows, indexes and constraints. */
   readonly byOwner: string;
   /** The queries of materialized views, which may fail without a loss of rows. */
@@ -53,11 +55,13 @@ export function planDump(listing: string, objects: DumpObjects): DumpPlan {
   const partOf = (entry: Entry) => {
     if (causes.has(entry.id) || present.has(entry.id)) return undefined;
     if (/^(COMMENT|ACL|DEFAULT ACL) /.test(entry.text)) return 'bySuperuser';
+    if (/^(BLOB METADATA|BLOBS) /.test(entry.text)) return 'largeObjects';
     return entry.object.startsWith('0 ') && entry.text.startsWith('MATERIALIZED VIEW DATA ') ? 'refreshes' : 'byOwner';
   };
   const listOf = (part: keyof DumpPlan) =>
     entries.flatMap((entry) => (partOf(entry) === part ? `${entry.id};\n` : [])).join('');
   return {
+    largeObjects: listOf('largeObjects'),
     byOwner: listOf('byOwner'),
     refreshes: listOf('refreshes'),
     bySuperuser: listOf('bySuperuser'),

@@ -2,6 +2,7 @@
 import { shownName } from '../../../../cluster/catalog.js';
 import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../../access/sql.js';
 import { UserError } from '../../../lib/errors.js';
+import { pinFunctions, type PinnedFunction } from './function-paths.js';
 import { planDump, type DumpObjects, type DumpPlan } from './dump-plan.js';
 import { stopJobsSql } from './jobs.js';
 import { readRows, runProgram, runSql, type Session } from '../../../access/programs.js';
@@ -20,9 +21,17 @@ export interface FormerDatabase {
   readonly settings: readonly string[];
 }
 
+interface Extension {
+  readonly name: string;
+  readonly schema: string;
+  readonly version: string;
+  /** A role other than a superuser had created it. */
+  readonly isUsers: boolean;
+}
+
 interface Contents extends DumpObjects {
   /** Each after those that it requires. */
-  readonly extensions: readonly { readonly name: string; readonly schema: string; readonly version: string }[];
+  readonly extensions: readonly Extension[];
   /** The schemas of extensions that a role other than a superuser owned. */
   readonly usersSchemas: readonly string[];
   /** The schemas with objects that belong to no extension. */
@@ -40,6 +49,8 @@ export interface Dump {
   readonly contents: Contents;
   readonly counts: readonly RowCount[];
   readonly plan: DumpPlan;
+  /** They have a search_path only in the dump. */
+  readonly pinned: readonly PinnedFunction[];
   /** In the temporary server's container. */
   readonly file: string;
 }
@@ -93,8 +104,9 @@ const contentsSql = `
   select array(select catalog || ' ' || id from unwanted) as unwanted,
          array(select catalog || ' ' || oid from schemas union all select tableoid || ' ' || oid from pg_extension) as present,
          array(select catalog || ' ' || oid from tables) as tables,
-         array(select json_build_object('name', extname, 'schema', nspname, 'version', extversion)
-                 from pg_extension e join pg_namespace n on n.oid = extnamespace where extname <> 'pg_cron'
+         array(select json_build_object('name', extname, 'schema', nspname, 'version', extversion, 'isUsers', not rolsuper)
+                 from pg_extension e join pg_namespace n on n.oid = extnamespace join pg_roles r on r.oid = extowner
+                where extname <> 'pg_cron'
                 order by (select max(depth) from required where id = e.oid), e.oid) as extensions,
          array(select nspname from schemas join pg_roles r on r.oid = nspowner
                 where not rolsuper and nspname <> 'public') as "usersSchemas",
@@ -119,8 +131,13 @@ export async function findFormerDatabase(server: Session, name: string): Promise
   throw new UserError(`--database ${shownName(name)}: there was none at that time, only ${names}; correct it or --to`);
 }
 
-/** @param roles all that the cluster has now @throws UserError; InterruptedError */
-export async function dumpDatabase(server: Session, database: FormerDatabase, roles: readonly string[]): Promise<Dump> {
+/** @param cluster as it is now, with all its roles @throws UserError; InterruptedError */
+export async function dumpDatabase(
+  server: Session,
+  database: FormerDatabase,
+  cluster: { readonly roles: readonly string[]; readonly searchPath: string },
+): Promise<Dump> {
+  const { roles, searchPath } = cluster;
   const session = { ...server, database: database.name };
   await runSql(server, `alter database ${quoted(database.name)} allow_connections true`);
   // they had not committed by then, and hold their locks
@@ -132,6 +149,8 @@ export async function dumpDatabase(server: Session, database: FormerDatabase, ro
   if (contents === undefined) throw new Error('the contents of the database were not read');
   const counts = await countRows(session);
   const policies = await readRows<{ text: string }>(session, orphanedPoliciesSql(roles));
+  const settings = await readRows<{ text: string }>(session, rolesSettingsSql);
+  const pinned = await pinFunctions(session, searchPath);
   await runSql(
     session,
     `drop extension if exists pg_cron cascade; ${stopJobsSql('postgres')}; ${forgetRolesSql(roles)}`,
@@ -141,9 +160,18 @@ export async function dumpDatabase(server: Session, database: FormerDatabase, ro
   await runProgram({ session, command: ['pg_dump', `--encoding=${database.encoding}`, ...options] });
   const listing = await runProgram({ session, command: ['pg_restore', '--list', '--verbose', file] });
   const plan = planDump(listing, contents);
-  const leftOut = [...plan.leftOut, ...policies.map(({ text }) => `${text}, whose roles are gone or renamed`)];
-  return { database, contents, counts, plan: { ...plan, leftOut }, file };
+  const leftOut = [
+    ...plan.leftOut,
+    ...policies.map(({ text }) => `${text}, whose roles are gone or renamed`),
+    ...settings.map(({ text }) => text),
+  ];
+  return { database, contents, counts, plan: { ...plan, leftOut }, pinned, file };
 }
+
+const rolesSettingsSql = `
+  select format('the settings of role %s for this database', setrole::regrole) as text
+    from pg_db_role_setting join pg_database d on d.oid = setdatabase
+   where datname = current_database() and setrole <> 0 order by 1`;
 
 const isAmongSql = (roles: readonly string[]) => `rolname = any (array[${roles.map(literal).join(', ')}])`;
 

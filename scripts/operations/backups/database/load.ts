@@ -11,6 +11,7 @@ import { elementsOf } from '../../../catalog/setting-values.js';
 import { noCancellation } from '../../../lib/cancellation.js';
 import { UserError } from '../../../lib/errors.js';
 import type { Dump } from './dump.js';
+import { unpinSql } from './function-paths.js';
 import { stopJobsSql } from './jobs.js';
 import { pipePrograms, psql, readRows, runSql, type Session } from '../../../access/programs.js';
 import { countRows, differingCounts } from './row-counts.js';
@@ -42,9 +43,12 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
   const superuser = { ...primary, database };
   const asOwner = { ...superuser, login: owner.login };
   const setRole = ['--command', `set role ${quoted(owner.name)}`];
-  const script = ['pg_restore', '--no-owner', '--no-tablespaces', '--use-list=/dev/stdin', '--file=-', dump.file];
-  const load = async (list: string, session: Session, options: readonly string[]) =>
-    pipePrograms({ session: source, command: script }, list, { session, command: [...psql, ...options] });
+  const script = ['pg_restore', '--no-tablespaces', '--use-list=/dev/stdin', '--file=-', dump.file];
+  const load = async (list: string, session: Session, options: readonly string[], flags = ['--no-owner']) =>
+    pipePrograms({ session: source, command: [...script, ...flags] }, list, {
+      session,
+      command: [...psql, ...options],
+    });
 
   await runToEnd(
     primary,
@@ -53,6 +57,8 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
      alter database ${database} allow_connections true`,
   );
   const warnings = await createExtensions(dump, superuser, owner.name);
+  await load(dump.plan.largeObjects, superuser, ['--file=-'], ['--transaction-size=500']);
+  await runSql(superuser, adoptLargeObjectsSql(dump.database.owner, owner.name));
   const lent = await lendRights(dump, superuser, owner.name);
   await load(dump.plan.byOwner, asOwner, [...setRole, '--file=-']);
   const lenient = ['--set', 'ON_ERROR_STOP=0', '--echo-errors'];
@@ -62,6 +68,7 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
   const ofRefreshes = await load(dump.plan.refreshes, refresher, [...lenient, ...setRole, '--file=-']);
   // without statistics the copy is only slower
   await runSql(asOwner, `\\set ON_ERROR_STOP 0\nset role ${quoted(owner.name)}; analyze`);
+  await runSql(asOwner, `set role ${quoted(owner.name)}; ${unpinSql(dump.pinned)}`);
   await runSql(superuser, lent.map((object) => `revoke all on ${object} from ${quoted(owner.name)};`).join(''));
   await runSql(superuser, stopJobsSql(owner.name));
   // DROP OWNED leaves what a role other than the owner has granted to one that is gone
@@ -82,9 +89,9 @@ async function runToEnd(session: Session, script: string): Promise<void> {
 
 /** The database has nothing of the owner's yet, which their scripts could call. @returns warnings */
 async function createExtensions({ contents }: Dump, superuser: Session, owner: string): Promise<string[]> {
-  const available = await readRows<{ name: string; version: string }>(
+  const available = await readRows<{ name: string; version: string; trusted: boolean }>(
     superuser,
-    'select name, version from pg_available_extension_versions',
+    'select name, version, superuser and trusted as trusted from pg_available_extension_versions',
   );
   const { extensions, usersSchemas } = contents;
   const lacking = extensions.filter(({ name }) => !available.some((one) => one.name === name)).map(({ name }) => name);
@@ -96,14 +103,17 @@ async function createExtensions({ contents }: Dump, superuser: Session, owner: s
   const statements = extensions.flatMap((extension) => {
     const { name, schema, version } = extension;
     const exact = updated.includes(extension) ? '' : `version ${literal(version)}`;
+    const isOwners = extension.isUsers && available.every((one) => one.name !== name || one.trusted);
+    const create = `create extension if not exists ${quoted(name)} schema ${quoted(schema)} ${exact}`;
     return [
       ...(schema === 'pg_catalog' ? [] : [`create schema if not exists ${quoted(schema)}`]),
-      `create extension if not exists ${quoted(name)} schema ${quoted(schema)} ${exact}`,
+      ...(isOwners ? [`set role ${quoted(owner)}`, create, 'reset role'] : [create]),
       ...(name === 'timescaledb' ? [`alter database ${String(superuser.database)} set ${restoring} = on`] : []),
     ];
   });
   const handOver = usersSchemas.map((schema) => `alter schema ${quoted(schema)} owner to ${quoted(owner)}`);
-  await runSql(superuser, ['begin', ...statements, ...handOver, stopJobsSql(owner), 'commit'].join(';\n'));
+  const grant = `grant all on database ${String(superuser.database)} to ${quoted(owner)}`;
+  await runSql(superuser, ['begin', grant, ...statements, ...handOver, stopJobsSql(owner), 'commit'].join(';\n'));
   const absent = await readRows<{ name: string }>(
     superuser,
     `select name from unnest(array[${contents.extensionTables.map(literal).join(', ')}]::text[]) name where to_regclass(name) is null`,
@@ -114,6 +124,17 @@ async function createExtensions({ contents }: Dump, superuser: Session, owner: s
       ({ name }) => `the copy lacks ${name} and its rows: it is part of an extension, which does not create it`,
     ),
   ];
+}
+
+/**
+ * Other roles keep theirs, because `readWrite` gives no right on a large object. In the dump, the superuser has those of
+ * roles that are gone.
+ */
+function adoptLargeObjectsSql(formerOwner: string, owner: string): string {
+  return `
+    select format('alter large object %s owner to %I', o.oid, ${literal(owner)})
+      from pg_largeobject_metadata o join pg_roles r on r.oid = lomowner
+     where (rolsuper or rolname = ${literal(formerOwner)}) and rolname <> ${literal(owner)} \\gexec`;
 }
 
 /** Lets the owner fill the schemas and the tables of extensions. @returns the objects whose rights are to be revoked */
@@ -131,10 +152,9 @@ async function lendRights({ contents }: Dump, superuser: Session, owner: string)
             format('table %s', c.oid::regclass)
        from pg_class c where c.oid in (select unnest(extconfig) from pg_extension)`,
   );
-  const all = [...grants, { rights: 'all', object: `database ${String(superuser.database)}` }];
   await runSql(
     superuser,
-    all.map(({ rights, object }) => `grant ${rights} on ${object} to ${quoted(owner)};`).join(''),
+    grants.map(({ rights, object }) => `grant ${rights} on ${object} to ${quoted(owner)};`).join(''),
   );
   return grants.map(({ object }) => object);
 }

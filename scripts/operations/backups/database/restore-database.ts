@@ -36,7 +36,8 @@ export async function restoreDatabase(
   const { prefix, docker } = live;
   const [engine] = docker.engines;
   const { primary, servers } = await findServers(live, end);
-  const { databases, roles, wal } = await readDestination(primary, into);
+  const destination = await readDestination(primary, into);
+  const { databases, wal } = destination;
   const current = databases.find(({ name }) => name === database);
   const liveOwner = current && (await findOwner(primary, database, current.owner));
   if (current === undefined) report.note(`there is no database ${shownName(database)} now; the backup may have it`);
@@ -60,7 +61,7 @@ export async function restoreDatabase(
     const owner = liveOwner ?? (await findOwner(primary, database, former.owner));
     await expectRoom(docker, servers, { database: former.bytes, wal, temporary: former.bytes });
     const dump = await report.step(`${shownName(database)} is dumped`, async () =>
-      explained(dumpDatabase(source, former, roles)),
+      explained(dumpDatabase(source, former, destination)),
     );
     const warnings = await report.step(`${shownName(into)} is loaded and has every row`, async () =>
       explained(loadCopy({ dump, source, primary: (await findServers(live, end)).primary, owner, into })),
