@@ -56,7 +56,7 @@ async function type(page: string, headings: readonly string[], edit = (script: s
 }
 
 const from = (database: string) => (script: string) =>
-  script.replace(/^OLD=.*/m, `OLD='${oldUrl(database)}'`).replaceAll(/(dbname|database) shop/g, `$1 ${database}`);
+  script.replace(/^OLD=.*/m, `OLD='${oldUrl(database)}'`).replaceAll(/(dbname=|database )shop/g, `$1${database}`);
 
 /** The temporary volumes and containers of restores. */
 async function leftovers(): Promise<string[]> {
@@ -92,7 +92,7 @@ describe('a database moves in', () => {
       select topology.CreateTopology('roads', 4326)`;
     await psql(oldUrl('maps'), topology);
     const steps = ['1. Subscribe', '2. Wait for the copy', '3. Stop the writes and compare', '4. Cut over'];
-    await type(moveIn, ['Prepare', ...steps], from('maps'));
+    await type(moveIn, ['Prepare', 'Load as the superuser', ...steps], from('maps'));
     const facts =
       'select name, last_value, (select count(*) from spatial_ref_sys) from topology.topology, topology.topology_id_seq';
     expect(await project.sqlAtPrimary(facts, 'maps')).toBe(await psql(oldUrl('maps'), facts));
@@ -102,7 +102,7 @@ describe('a database moves in', () => {
     await psql(oldUrl('shop'), extendedDatabase);
     contents = await psql(oldUrl('shop'), extendedContents);
     expect(contents).toMatch(/^0\|80\|.*\n1\|16001\|/);
-    await type(moveIn, ['Prepare', 'With TimescaleDB'], from('shop'));
+    await type(moveIn, ['Prepare', 'Load as the superuser', 'With TimescaleDB'], from('shop'));
     await project.mustStart({}, { deadline });
     const write = 'begin; with gone as (delete from events returning 1) select count(*) from gone; rollback';
     expect(await psql(await urlOf('web', 'shop'), write)).toBe('80');

@@ -50,7 +50,7 @@ async function type(database: string, heading: string): Promise<Ended> {
   const script = [blockIn(page, 'Prepare', 'sh'), blockIn(page, heading, 'sh')]
     .join('\n')
     .replace(/^OLD=.*/m, `OLD='${old.url()}'`)
-    .replaceAll(/(--dbname|--database) shop/g, `$1 ${database}`);
+    .replaceAll(/(dbname=|--database )shop/g, `$1${database}`);
   const env = { PATH: [tools, process.env['PATH']].join(delimiter) };
   return project.run('bash', ['-e', '-c', script], { env });
 }
