@@ -86,6 +86,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   },
   access: { long: ['cluster/access', 'hosts/access'] },
   'move-in': { long: ['cluster/move-in', 'extension/restore/one-database'] },
+  'lived-in': { long: ['cluster/lived-in'] },
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },

@@ -133,7 +133,7 @@ export const table: readonly Row[] = [
       'scripts/commands/backup*.ts',
       'scripts/commands/restore.ts',
     ],
-    'cluster/backups cluster/disaster cluster/last-wal cluster/lost-archive cluster/move-in/and-back cluster/recipients cluster/restore-database cluster/steps faults/backups hosts/move hosts/restore-database',
+    'cluster/backups cluster/disaster cluster/last-wal cluster/lived-in cluster/lost-archive cluster/move-in/and-back cluster/recipients cluster/restore-database cluster/steps faults/backups hosts/move hosts/restore-database',
   ),
   {
     paths: [

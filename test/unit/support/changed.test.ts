@@ -95,7 +95,7 @@ describe('the selection', () => {
   it('has the test that types a page, or names its nightly part', () => {
     expect(select('docs/reference/sql.md').tests).toContain('extension/server/sql-manual.test.ts');
     expect(select('docs/guide/production.md').tests).toContain('hosts/lifecycle.test.ts');
-    expect(select('docs/guide/move-in.md')).toMatchObject({ nightlyParts: ['move-in'] });
+    expect(select('docs/guide/move-in.md')).toMatchObject({ nightlyParts: ['move-in', 'lived-in'] });
   });
 
   it('names the suites that cover a change', () => {

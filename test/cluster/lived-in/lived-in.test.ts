@@ -1,0 +1,151 @@
+/** One database with a history stays whole through all that moves it, by the commands of the guide. The tests follow each other. */
+import { rmSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { condaEnvironment } from '../../support/conda.js';
+import { outcomeOf } from '../../support/declared-roles.js';
+import { logsOf, removeObjectsWith } from '../../support/docker-objects.js';
+import { eventually } from '../../support/eventually.js';
+import { watchfulCode } from '../../support/extended-database.js';
+import { showLogsOfFailed } from '../../support/failed-logs.js';
+import { expectWhole } from '../../support/lived-in/check.js';
+import { fillLivedIn, propertiesSql } from '../../support/lived-in/contents.js';
+import { pinned, wholeProps } from '../../support/lived-in/declaration.js';
+import { blockIn } from '../../support/page-blocks.js';
+import { docker, run } from '../../support/shell.js';
+import { TwoSites, type SiteName } from '../sites/two-sites.js';
+import { ensureLivedInImage, PlainServer } from './plain-server.js';
+
+const deadline = 10 * 60_000;
+vi.setConfig({ testTimeout: deadline, hookTimeout: 2 * deadline });
+
+const [moving, backups] = ['guide/move-in.md', 'guide/backups.md'];
+const expected = { part: 'whole', wasLoaded: true, ownsExtension: false } as const;
+const pin = ['Functions that name no schema', 'Give them a path'];
+
+/** It fails a load in a session of the superuser. ANALYZE would run the index's code there too, but as its owner. */
+const watched = `${watchfulCode}; drop event trigger on_ddl; drop index guarded_expr_idx`;
+
+let sites: TwoSites;
+let serving: SiteName = 'east';
+let tools: string;
+
+const primary = async () => sites.app.primary(sites.prefix(serving));
+const inShop = (server: string) => async (script: string) =>
+  docker('exec', server, 'psql', '-U', 'postgres', '-d', 'shop', '-XAtqc', script);
+const expectServed = async () => expectWhole(inShop(await primary()), expected);
+const startPlain = async () => PlainServer.start(`${sites.app.prefix}-plain`, `${sites.prefix(serving)}-network`);
+
+/** Types the blocks under these headings in one shell, with the commands of an app. @param names what the reader fills in */
+async function type(page: string, headings: readonly string[], names: Record<string, string> = {}): Promise<string> {
+  const command = 'node node_modules/pgraft-cluster/pgraft_cluster.mjs';
+  const script = Object.entries(names)
+    .reduce(
+      (text, [name, value]) => text.replaceAll(name, value),
+      headings.map((heading) => blockIn(page, heading, 'sh')).join('\n'),
+    )
+    .replaceAll(/npm run (?:-s )?(\S+) --/g, `${command} $1`)
+    .replaceAll('npm start', `${command} start`)
+    .replace('search_path = public;', 'search_path = public, util;');
+  const { env, directory } = sites.app;
+  const own = { PATH: [tools, env['PATH']].join(delimiter), PGRAFT_PREFIX: sites.prefix(serving) };
+  const { status, output } = await run('bash', ['-e', '-c', script], {
+    cwd: directory,
+    env: { ...env, ...own },
+    deadline,
+  });
+  expect(status, output).toBe(0);
+  return output;
+}
+
+beforeAll(async () => {
+  tools = join(await condaEnvironment('postgresql=17'), 'bin');
+  ensureLivedInImage();
+  sites = await TwoSites.open(wholeProps());
+});
+showLogsOfFailed(() => ({ logs: async () => logsOf(`name=${sites.app.prefix}`) }));
+afterAll(async () => {
+  await sites.close();
+});
+
+it('moves in, after a trial', async () => {
+  const old = await startPlain();
+  await old.sql('create role shop login; create role web; create role clerk', 'postgres');
+  await old.sql('create database shop owner shop', 'postgres');
+  await fillLivedIn(async (script) => old.sql(script), 'whole');
+  await old.sql(watched);
+  const names = { 'old.example.com': old.address };
+  const lacking = await type(moving, ['Prepare', ...pin, 'Try it', 'Start again'], names);
+  for (const part of ['search_path=public, util', 'clerk=c/shop', 'citext|1.4']) expect(lacking).toContain(part);
+  await type(moving, ['Prepare', 'By dump', 'Take the path away'], names);
+  await old.remove();
+  await inShop(await primary())(propertiesSql);
+  await sites.must('east', 'start');
+  await expectServed();
+  expect((await run('docker', ['logs', await primary()])).output).toContain('watch ran as shop');
+});
+
+it("keeps its job through a change of its owner's password", async () => {
+  const url = async () => sites.url('east', '--role', 'shop', '--driver', 'node-postgres');
+  const former = await url();
+  await sites.must('east', 'rotate-password', 'shop', '--end-sessions');
+  expect(await outcomeOf(former, 'select 1')).toContain('authentication failed');
+  expect(await outcomeOf(await url(), "select slug('Café')")).toBe('cafe');
+  await expectServed();
+});
+
+it('is whole after a failover', async () => {
+  const former = await primary();
+  await docker('kill', former);
+  await eventually(
+    'writes',
+    async () => sites.sql('east', "select pg_logical_emit_message(true, 'test', '')"),
+    Boolean,
+    60_000,
+  );
+  await expectServed();
+  await sites.must('east', 'start');
+});
+
+it('is restored, and put back in its place', async () => {
+  const sql = inShop(await primary());
+  await sites.must('east', 'backup');
+  const moment = await sql('select now()');
+  await sql('drop table products cascade; select lo_unlink(7002)');
+  const output = await type(backups, ['Restore'], { '2026-12-21 17:59:30': moment });
+  expect(output).toContain('the copy does not have: EXTENSION pg_cron with its jobs');
+  await type(backups, ['Save the jobs of pg_cron', 'Put a whole database back', 'Schedule them again']);
+  await expectServed();
+});
+
+it('is whole after a disaster recovery, on one server', async () => {
+  const { app, store } = sites;
+  const prefix = sites.prefix('east');
+  await sites.archive('east');
+  await store.leave(prefix);
+  await removeObjectsWith(`name=${prefix}`);
+  sites.forgetFolder();
+  rmSync(join(app.directory, 'terraform.platform.tfstate'));
+  await sites.mustDeploy('east', { nodes: 1, restoreFrom: { to: 'latest' } });
+  await expectServed();
+});
+
+it('moves to a second site', async () => {
+  await sites.must('east', 'backup');
+  await sites.mustDeploy('west', { nodes: 1, ...sites.standby('west') });
+  await sites.must('west', 'promote');
+  serving = 'west';
+  await expectServed();
+});
+
+it('moves out, and its roles keep their passwords', async () => {
+  const plain = await startPlain();
+  const names = { 'new.example.com': plain.address, 'pgraft-primary': await primary() };
+  const web = new URL(await sites.url(serving, '--role', 'web', '--driver', 'node-postgres'));
+  await type(moving, ['Prepare', 'Move out', 'Create the roles and the database', ...pin], names);
+  await plain.sql(`create extension ${pinned.name} version '${pinned.version}'`);
+  await type(moving, ['Prepare', 'Move out', 'Copy the database', 'Take the path away'], names);
+  await expectWhole(async (script) => plain.sql(script), expected);
+  const login = `postgresql://web:${web.password}@${plain.address}/shop`;
+  expect(await outcomeOf(login, 'select note from notes')).toBe('of web');
+});
