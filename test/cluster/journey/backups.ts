@@ -2,6 +2,7 @@
 import { expect } from 'vitest';
 import { outcomeOf } from '../../support/declared-roles.js';
 import { objectsWith } from '../../support/docker-objects.js';
+import { expectWhole } from '../../support/lived-in/check.js';
 import { docker } from '../../support/shell.js';
 import { findLost, rangesQuery, type Range } from '../../support/write-record.js';
 import type { Step } from './step.js';
@@ -26,6 +27,7 @@ export const restoreDatabase: Step = {
     await team.must('restore', '--database', 'shop', '--into', 'shop_before', '--to', moment);
     expect(await outcomeOf({ ...shop, database: 'shop_before' }, 'table prices')).toBe('2');
     expect(await outcomeOf(shop, 'table prices')).toContain('does not exist');
+    await expectWhole(team.sqlIn('shop_before'), { part: 'basic', wasLoaded: true, isShared: false });
   },
 };
 

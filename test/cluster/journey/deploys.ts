@@ -1,7 +1,7 @@
 /** The steps that review and deploy. */
 import { expect } from 'vitest';
 import { programVersion } from '../../../base/version.mjs';
-import { example, expectRightsOfExample, outcomeOf } from '../../support/declared-roles.js';
+import { expectRightsOfExample, outcomeOf } from '../../support/declared-roles.js';
 import { awaitUnlocked, objectsWith } from '../../support/docker-objects.js';
 import { ensureImage } from '../../support/image.js';
 import { major } from '../../support/postgres-version.js';
@@ -9,6 +9,7 @@ import { dockerLines } from '../../support/shell.js';
 import { reviewerLogin } from '../../support/state-backend.js';
 import { deployRelease } from './stages.js';
 import type { Step } from './step.js';
+import { catalog } from './team.js';
 
 const version = 'select pgraft_get_cluster_version()';
 const certificate = "select pg_read_file(current_setting('ssl_cert_file'))";
@@ -53,7 +54,7 @@ export const edit: Step = {
   needs: 'serving',
   async take(team) {
     const starts = await team.starts();
-    const roles = { ...example.roles, auditor: { readOnly: ['shop'] } };
+    const roles = { ...catalog.roles, auditor: { readOnly: ['shop'] } };
     team.edit('east', { postgresSettings: { work_mem: '9MB' }, roles });
     const review = await team.type(2, ['plan', '--state-only'], { env: reviewerLogin });
     expect(review.stdout).toMatch(/\*\*Unchecked\*\*.*\n.*work_mem` `unset` → `9MB`.*`roles\.auditor`/);

@@ -4,6 +4,7 @@
  */
 import { afterAll, expect, it, vi } from 'vitest';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
+import { expectWhole } from '../../support/lived-in/check.js';
 import { ways } from './stages.js';
 import type { Stage } from './step.js';
 import { steps } from './steps.js';
@@ -48,7 +49,11 @@ it.each(steps.map((step) => [step.title, step] as const))('%s', async (_, step) 
   expect([...succeeded]).toEqual(expect.arrayContaining([...commands]));
   if (leaves !== 'nothing') {
     await clients.expectRows();
-    await Promise.all([clients.expectShop(), sites.awaitStatus(current.serving, 'Cluster is healthy')]);
+    await Promise.all([
+      clients.expectShop(),
+      expectWhole(current.sqlIn('shop'), { part: 'basic' }),
+      sites.awaitStatus(current.serving, 'Cluster is healthy'),
+    ]);
   }
   reached = leaves;
 });

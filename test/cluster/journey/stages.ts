@@ -1,4 +1,5 @@
 /** How a team gets to each stage. The steps go the same ways, and check more. */
+import { fillLivedIn } from '../../support/lived-in/contents.js';
 import type { Stage } from './step.js';
 import type { Team } from './team.js';
 
@@ -9,6 +10,7 @@ async function deployFirst(team: Team): Promise<void> {
   const { sites } = team;
   team.edit('east', {});
   await sites.store.during(sites.prefix('east'), async () => team.must('deploy'));
+  await fillLivedIn(team.sqlIn('shop'), 'basic');
   await team.clients.begin();
   await team.clients.expectShop();
 }

@@ -2,13 +2,19 @@
 import { expect } from 'vitest';
 import { example } from '../../support/declared-roles.js';
 import { logsOf } from '../../support/docker-objects.js';
+import { roles, pinned, type RunSql } from '../../support/lived-in/declaration.js';
 import { docker, type Ended, type RunOptions } from '../../support/shell.js';
 import { startBackend, type StateBackend } from '../../support/state-backend.js';
 import { TwoSites, type SiteName } from '../sites/two-sites.js';
 import { Clients, type SitePorts } from './clients.js';
 import type { CommandName } from './step.js';
 
-const features = { tls: true, requireTls: true, logicalReplication: true, ...example };
+const { shop } = example.databases;
+export const catalog = {
+  roles: { ...roles, ...example.roles },
+  databases: { shop: { ...shop, extensions: [...shop.extensions, pinned] } },
+};
+const features = { tls: true, requireTls: true, logicalReplication: true, ...catalog };
 const commandDeadline = 10 * 60_000;
 
 interface Typing {
@@ -94,6 +100,12 @@ export class Team {
   /** As the superuser on the primary, in database `app`. */
   async sql(text: string): Promise<string> {
     return this.sites.sql(this.serving, text);
+  }
+
+  /** As sql(), in another database. */
+  sqlIn(database: string): RunSql {
+    return async (script) =>
+      docker('exec', await this.primary(), 'psql', '-U', 'postgres', '-d', database, '-XAtqc', script);
   }
 
   /** Its container. */
