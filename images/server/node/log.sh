@@ -69,3 +69,23 @@ rotate_log() {
     : >"$log_file"
   fi
 }
+
+# log_size: prints the bytes in the log file.
+log_size() {
+  stat -c %s "$log_file" 2>/dev/null || echo 0
+}
+
+# start_log_copy <offset in the log file>: keeps the log's end in the volume, where it outlives the container. A volume
+# of another version is refused, and stays as it is. The time in the name tells `logs` which container wrote a file.
+start_log_copy() {
+  [[ -z "$(other_version "$volume_dir")" ]] || return 0
+  perl "$node_library/log-copy.pl" "$log_file" "$1" "$log_copy_dir" "$(date -u +%Y%m%d%H%M%S%3N)" \
+    {volume_lock}<&- </dev/null >/dev/null 2>&1 &
+  log_copy_pid=$!
+}
+
+# stop_log_copy: gives it a second for the last lines.
+stop_log_copy() {
+  kill "${log_copy_pid:-}" 2>/dev/null || return 0
+  wait_gone "$log_copy_pid" 1000 || kill -KILL "$log_copy_pid" 2>/dev/null || true
+}

@@ -42,6 +42,7 @@ store_file="$store_dir/store.conf"
 new_archive_file="$cluster_dir/backup.new" # names the archive that this server may begin
 store_certificate_file="$cluster_dir/backup.certificate"
 replication_pgpass_file="$cluster_dir/replication.pgpass"
+log_copy_dir="$cluster_dir/log" # no image lists cluster/, and no clone, rewind or backup reads it
 role_conf_file="$raft_dir/role.conf"
 rejoin_file="$raft_dir/rejoin"
 own_checkpoint_file="$raft_dir/own_checkpoint" # "<timeline> <LSN>" (own-checkpoint.sh)

@@ -21,7 +21,7 @@ start_postmaster() {
   if has_in_place_tablespace; then
     owned_options+=(-c allow_in_place_tablespaces=on)
   fi
-  log_mark="$(stat -c %s "$log_file" 2>/dev/null || echo 0)"
+  log_mark="$(log_size)"
   PGRAFT_EXIT_CAUSE_FILE="$exit_cause_file" \
     postgres -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" "${owned_options[@]}" \
     -c hot_standby="$hot_standby" \

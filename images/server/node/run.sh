@@ -3,10 +3,12 @@
 # The entry point's main loop: get data or rejoin, prepare, run PostgreSQL, and repeat until SIGTERM.
 
 command_run() {
+  local logged_before
   make_private_directory "$volume_dir"
   mkdir -p "$socket_dir" "$(dirname "$log_file")"
   require_environment
   ((PG_MAJOR == former_major)) || exec {container_output}>&1 {container_errors}>&2
+  logged_before="$(log_size)"
   exec > >(log_pump) 2>&1
   pump_pid=$!
   trap request_stop TERM INT
@@ -15,6 +17,7 @@ command_run() {
   set_phase starting
   note "node $PGRAFT_NAME ($PGRAFT_NODE_ID) starts"
   lock_volume
+  start_log_copy "$logged_before"
   ! has_version_changed || restart_entry_point
   take_upgraded_data
   make_private_directory "$configuration_dir"
@@ -52,6 +55,7 @@ drain_log() {
   kill "${backups_pid:-}" "${upkeep_pid:-}" "${site_pid:-}" 2>/dev/null || true
   exec >/dev/null 2>&1
   wait_gone "$pump_pid" 2000 || true
+  stop_log_copy
 }
 
 # lock_volume: two containers on one volume would be two servers of one identity.
