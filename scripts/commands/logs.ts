@@ -1,12 +1,13 @@
 /** npm run logs: merges the servers' logs in time order. */
 import { InvalidArgumentError } from 'commander';
 import { loadSettings } from '../../cluster/settings/load.js';
-import { containerName, nodeName } from '../../cluster/topology.js';
+import { containerName, nodeName, volumeName } from '../../cluster/topology.js';
 import { openCommand, serverArgument } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { creatingCommand } from '../lib/own-stack.js';
 import { answeringObjects, openDocker } from '../access/docker.js';
+import { readEarlierLog } from '../access/earlier-logs.js';
 import { mergeLines, readLogs, type LogLine } from '../access/follow-logs.js';
 import { paintFor } from '../status/format.js';
 import { pickNode } from '../access/view.js';
@@ -44,7 +45,15 @@ export async function run(): Promise<number> {
   const chosen = named === undefined ? servers : [named];
   const paint = paintFor(process.stdout);
   const width = Math.max(...chosen.map(({ name }) => name.length));
-  let waiting: LogLine[] = [];
+  const earlier = await Promise.all(
+    chosen.map(async (server) => {
+      const { lines, problem } = await readEarlierLog(server, volumeName(prefix, server.id), tail);
+      if (problem !== undefined)
+        console.error(`warning: the log of the earlier containers of ${server.name} is missing: ${problem}`);
+      return lines;
+    }),
+  );
+  let waiting: LogLine[] = earlier.flat();
   const print = () => {
     const lines = mergeLines(waiting);
     waiting = [];

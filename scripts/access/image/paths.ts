@@ -12,6 +12,9 @@ export const versionFile = `${clusterDirectory}/version`;
 /** It is there while the cluster is protected, which lets any checkout notice that holders are gone. */
 export const protectionMarker = `${clusterDirectory}/protected`;
 
+/** Its files are named by the start of the entry point that wrote them (images/server/node/log.sh). Absent before 0.3.0. */
+export const logCopyDirectory = `${clusterDirectory}/log`;
+
 export const settingsFile = `${clusterDirectory}/settings.conf`;
 export const backupPlanFile = `${clusterDirectory}/backup.plan`;
 export const storeFile = `${clusterDirectory}/backup.d/store.conf`;
