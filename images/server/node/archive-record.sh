@@ -9,14 +9,18 @@
 #   pgraft_archives        a row for each archive that had backups, or went missing
 #   pgraft_damaged_wal     the segments that were damaged before they were archived (archive-damage.sh)
 
-readonly create_records='
+# Each poll runs this, and an audit would record every CREATE, even one that does nothing. A standby refuses it.
+readonly create_records="DO \$\$ BEGIN
+  IF NOT pg_is_in_recovery() AND num_nulls(to_regclass('pgraft_archive_gaps'), to_regclass('pgraft_archive_faults'),
+    to_regclass('pgraft_archives'), to_regclass('pgraft_damaged_wal')) = 0 THEN RETURN; END IF;
   CREATE TABLE IF NOT EXISTS pgraft_archive_gaps (since timestamptz NOT NULL, until timestamptz NOT NULL);
   CREATE TABLE IF NOT EXISTS pgraft_archive_faults (
     archive text, backup text, kind text, problem text NOT NULL, reaches timestamptz,
     found timestamptz NOT NULL DEFAULT now(), superseded boolean NOT NULL DEFAULT false, PRIMARY KEY (archive, backup, kind));
   CREATE TABLE IF NOT EXISTS pgraft_archives (
     name text PRIMARY KEY, newest_backup text, newest_start timestamptz, missing_since timestamptz, verified timestamptz);
-  CREATE TABLE IF NOT EXISTS pgraft_damaged_wal (archive text, segment text, PRIMARY KEY (archive, segment))'
+  CREATE TABLE IF NOT EXISTS pgraft_damaged_wal (archive text, segment text, PRIMARY KEY (archive, segment));
+  END \$\$"
 
 # A backup whose last WAL was abandoned has sound files, and pgBackRest compares their checksums after a failover.
 readonly spoils_later_backups="reaches IS NULL AND kind <> 'abandoned-wal'"

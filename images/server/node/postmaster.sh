@@ -195,12 +195,12 @@ record_crash() {
 local_query() {
   local statement="$1"
   shift
-  PGCONNECT_TIMEOUT=5 PGOPTIONS="$superuser_options -c statement_timeout=5000" psql -X -A -t -q --no-password --set ON_ERROR_STOP=1 \
+  PGCONNECT_TIMEOUT=5 PGOPTIONS="$superuser_options $unaudited -c statement_timeout=5000" psql -X -A -t -q --no-password --set ON_ERROR_STOP=1 \
     --host "$socket_dir" --username postgres --dbname postgres "$@" <<<"$statement;"
 }
 
 # try_local_query <statement>: queries the local PostgreSQL. Prints nothing on an error or a timeout.
 try_local_query() {
-  PGCONNECT_TIMEOUT=2 PGOPTIONS="$superuser_options -c statement_timeout=2000" timeout 5 \
+  PGCONNECT_TIMEOUT=2 PGOPTIONS="$superuser_options $unaudited -c statement_timeout=2000" timeout 5 \
     psql -X -A -t -q --host "$socket_dir" --username postgres --dbname postgres --command "$1" 2>/dev/null </dev/null || true
 }

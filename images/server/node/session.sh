@@ -14,6 +14,10 @@ readonly session_options='-c search_path=public -c role=none -c local_preload_li
 # Superuser-only options. A library that fails to load, or a login trigger, would lock the session out.
 readonly superuser_options="$session_options -c session_preload_libraries= -c event_triggers=off"
 
+# For the checks and records that a server repeats by itself. What an operator's command changes in roles and data stays
+# audited. PostgreSQL accepts the name without that library.
+readonly unaudited='-c pgaudit.log=none'
+
 # single_user_postgres <arguments...>: single-user mode has no PGOPTIONS, but reads what ALTER SYSTEM has set.
 single_user_postgres() {
   local -a options

@@ -180,7 +180,7 @@ command_health() {
     fail "PostgreSQL accepts no connections; see the log"
   ! is_following || return 0
   worker_state="$(
-    PGCONNECT_TIMEOUT=2 PGOPTIONS="$superuser_options -c statement_timeout=2000" psql -X -A -t -q --host "$socket_dir" \
+    PGCONNECT_TIMEOUT=2 PGOPTIONS="$superuser_options $unaudited -c statement_timeout=2000" psql -X -A -t -q --host "$socket_dir" \
       --username postgres --dbname postgres --command 'SELECT pgraft_get_worker_state()' 2>&1
   )" || fail "asking pgraft for its workers failed: $(one_line "$worker_state"); see the log"
   [[ "$worker_state" == running ]] || fail "the workers of pgraft are '$worker_state'; see the log"

@@ -115,7 +115,7 @@ lacking_backups() {
 
 # ask_database <name> <statement> [options of psql]: the owner of a database can put functions into its schema public.
 ask_database() {
-  PGDATABASE="$1" PGCONNECT_TIMEOUT=5 PGOPTIONS="$superuser_options -c search_path=pg_catalog -c statement_timeout=5000" \
+  PGDATABASE="$1" PGCONNECT_TIMEOUT=5 PGOPTIONS="$superuser_options $unaudited -c search_path=pg_catalog -c statement_timeout=5000" \
     psql -X -A -t -q --no-password --host "$socket_dir" --username postgres --command "$2" "${@:3}" </dev/null
 }
 
