@@ -35,7 +35,7 @@ export type NightlyPart = Content & {
 export const nightly: Readonly<Record<string, NightlyPart>> = {
   servers: {
     long: [
-      ...inside('extension/node', 'access image lifecycle packages refusal rejoin try-settings try-tls umask'),
+      ...inside('extension/node', 'access image lifecycle logs packages refusal rejoin try-settings try-tls umask'),
       ...inside(
         'extension/server',
         'bad-input bare-majority disk-space health held-up logical-slots slot-copies sql-page subscription tls',
