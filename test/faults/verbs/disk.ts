@@ -42,7 +42,9 @@ export function fillRaftDisk(server: FaultServer): Fault {
 
 /** In one piece as far as that goes, and then to the last byte. @param left bytes that stay free */
 function fill(where: string, left: number): string {
+  // the server would remove the copy of its log, and have room again
   return `
+    rm -f ${directory}/cluster/log/*.log
     available=$(($(df --output=avail --block-size=1 ${where} | tail -1) - ${left}))
     fallocate --length "$((available > 1048576 ? available - 1048576 : 1))" ${where}/filler || true
     ${left > 0 ? `head --bytes=1048576` : 'cat'} /dev/zero >>${where}/filler 2>/dev/null || true`;
