@@ -72,13 +72,26 @@ conversion_problem() {
   } | tr -s '\n ' ' ' | cut -c -1500 || true
 }
 
-# upgrade_catalog: prints all but the linked files, as base64. The logical slots are the primary's alone.
-upgrade_catalog() {
+# pack_catalog: prints all but the linked files, so also the commit log and the multixacts. The logical slots are the
+# primary's alone.
+pack_catalog() {
   cd "$upgraded_dir" || exit
   find base -type f -links +1 -regex '.*/[0-9]+' >"$linked_list"
   find . -path './pg_replslot/*' -prune -o \( -type d -o -links 1 \) -print0 |
-    tar --create --null --no-recursion --files-from - | gzip --fast | base64 --wrap 0
+    tar --create --null --no-recursion --files-from - | gzip --fast
   rm "$linked_list"
+}
+
+# unpack_catalog <new data directory>: fails unless gzip finds the end of the stream, with its length and checksum.
+unpack_catalog() {
+  mkdir "$1"
+  gzip --decompress | tar --extract --ignore-zeros --touch --directory "$1"
+}
+
+# receive_catalog: on a standby, beside its session.
+receive_catalog() {
+  unpack_catalog "$upgraded_dir"
+  : >"$upgrade_work_dir/received"
 }
 
 # upgrade_sync: on the primary, before its commit.
@@ -86,16 +99,14 @@ upgrade_sync() {
   sync --file-system "$upgraded_dir"
 }
 
-# upgrade_link <bytes>: the session has stored the catalog.
 upgrade_link() {
+  [[ -e "$upgrade_work_dir/received" ]] || fail "the catalog has not arrived whole"
   link_relations "$upgraded_dir"
   durable_write "$upgrade_ready_file" $'ready\n'
 }
 
 # link_relations <new data directory>
 link_relations() {
-  mkdir "$1"
-  base64 --decode "$upgrade_work_dir/catalog" | tar --extract --gzip --touch --directory "$1"
   perl "$node_library/link-relations.pl" "$data_dir" "$1" <"$1/$linked_list"
   rm "$1/$linked_list"
   sync --file-system "$1"

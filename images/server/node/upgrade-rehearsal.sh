@@ -22,7 +22,7 @@ rehearse_upgrade() {
   clock
   began="$now"
   (upgrade_convert)
-  (upgrade_catalog >"$upgrade_work_dir/catalog")
+  pack_catalog | unpack_catalog "$upgrade_dir/standby"
   link_relations "$upgrade_dir/standby"
   clock
   printf '%s\n' $((now - began))

@@ -2,7 +2,8 @@
 #
 # A deploy attends an upgrade through one session in each server (scripts/access/image/upgrade-session.ts). Each line of
 # standard input is a step, and is answered by `ok <output>` or `failed <cause>`. The line `ping` gets no answer. When the
-# input ends or falls silent, the upgrade is undone, unless this server is ready or has committed.
+# input ends or falls silent, the upgrade is undone, unless this server is ready or has committed. The catalog
+# travels beside the session, from `upgrade send` to `upgrade receive`, so that it holds up no ping.
 
 readonly upgrade_silence=30 # seconds
 
@@ -24,26 +25,24 @@ run_upgrade_session() {
         echo ok
         return
         ;;
-      link) receive_catalog "${words[1]}" >"$upgrade_work_dir/catalog" ;;
     esac
     answer_step "${words[@]}" </dev/null {upgrade_lock}>&- &
   done
 }
 
-# receive_catalog <bytes>: in parts, so that silence ends the session here too, and a slow transfer does not.
-receive_catalog() {
-  local left part=$((256 * 1024))
-  for ((left = $1; left > 0; left -= part)); do
-    timeout "$upgrade_silence" head --bytes $((left < part ? left : part)) || fail "the catalog has not arrived"
-  done
+# join_session: the end of the session then ends this process and its children (end_upgrade_processes).
+join_session() {
+  local open
+  [[ -d "$upgrade_work_dir" ]] || fail "no deploy attends an upgrade of this server"
+  exec {open}<"$upgrade_work_dir"
+  flock --shared "$open"
 }
 
 # answer_step <step> [arguments]: in the background, so that the session notices the end of the deploy.
 answer_step() {
-  local output="$upgrade_work_dir/$1" status=0 cause open
+  local output="$upgrade_work_dir/$1" status=0 cause
   trap - PIPE
-  exec {open}<"$upgrade_work_dir"
-  flock --shared "$open"
+  join_session
   "upgrade_$1" "${@:2}" >"$output.out" 2>"$output.err" &
   wait $! || status=$?
   if ((status == 0)); then

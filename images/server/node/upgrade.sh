@@ -14,6 +14,14 @@ readonly upgrade_work_dir="$socket_dir/upgrade" # every process of a step has it
 command_upgrade() {
   case "$1" in
     session) run_upgrade_session ;;
+    send)
+      join_session
+      pack_catalog
+      ;;
+    receive)
+      join_session
+      receive_catalog
+      ;;
     rehearse) rehearse_upgrade ;;
     abandon)
       await_upgrade_lock
@@ -29,7 +37,7 @@ command_upgrade() {
       ! is_upgrade_committed || fail "the upgrade is committed here, and cannot be undone"
       undo_upgrade
       ;;
-    *) fail "'$1' is nothing that upgrade does; use session, abandon, commit, undo or rehearse" ;;
+    *) fail "'$1' is nothing that upgrade does; use session, send, receive, abandon, commit, undo or rehearse" ;;
   esac
 }
 

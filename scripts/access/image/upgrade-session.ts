@@ -2,7 +2,8 @@
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Docker } from '../docker.js';
-import { UserError } from '../../lib/errors.js';
+import { messageOf, UserError } from '../../lib/errors.js';
+import { relay } from './relay.js';
 
 /** Milliseconds. The server gives up after 30 s of silence. */
 const pingInterval = 2_000;
@@ -11,11 +12,12 @@ export class UpgradeSession {
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #answers: AsyncIterator<string, undefined>;
   readonly #pings: NodeJS.Timeout;
+  readonly #closed = new AbortController();
   #errors = '';
 
   constructor(
     readonly container: string,
-    docker: Docker,
+    private readonly docker: Docker,
   ) {
     this.#child = docker
       .engineOf(container)
@@ -30,27 +32,29 @@ export class UpgradeSession {
 
   /** One at a time. @param words none has a space @returns the step's output @throws UserError */
   async take(step: string, ...words: readonly (string | number)[]): Promise<string> {
-    return this.#ask(step, `${[step, ...words].join(' ')}\n`);
-  }
-
-  /** Makes a standby ready. @param catalog the output of the primary's step of that name */
-  async link(catalog: string): Promise<void> {
-    await this.#ask('link', `link ${catalog.length}\n${catalog}`);
-  }
-
-  /** The server undoes the upgrade, unless it is ready or has committed. */
-  close(): void {
-    clearInterval(this.#pings);
-    this.#child.stdin.end();
-    this.#child.kill();
-  }
-
-  async #ask(step: string, input: string): Promise<string> {
-    this.#child.stdin.write(input);
+    this.#child.stdin.write(`${[step, ...words].join(' ')}\n`);
     const { value: answer } = await this.#answers.next();
     if (answer?.startsWith('ok') === true) return answer.slice('ok'.length).trim();
     const lastError = this.#errors.trim().split('\n').at(-1)?.replace('pgraft-node: ', '');
     const cause = answer?.slice('failed'.length).trim() ?? (lastError || 'the connection to it has ended');
     throw new UserError(`${this.container}, step ${step}: ${cause}`);
+  }
+
+  /** Of the primary, once it has converted. A standby takes the step `link` only with all of it. @throws UserError */
+  async sendCatalog(standbys: readonly UpgradeSession[]): Promise<void> {
+    if (standbys.length === 0) return;
+    const ends = { source: this.container, targets: standbys.map(({ container }) => container) };
+    const commands = { send: ['pgraft-node', 'upgrade', 'send'], receive: ['pgraft-node', 'upgrade', 'receive'] };
+    await relay({ ...ends, ...commands, end: this.#closed.signal }, this.docker).catch((error: unknown) => {
+      throw new UserError(`the transfer of the catalog has failed: ${messageOf(error)}`);
+    });
+  }
+
+  /** The server undoes the upgrade, unless it is ready or has committed. */
+  close(): void {
+    clearInterval(this.#pings);
+    this.#closed.abort();
+    this.#child.stdin.end();
+    this.#child.kill();
   }
 }

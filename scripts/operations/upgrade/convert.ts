@@ -127,10 +127,10 @@ export function expectSameCheckpoint(container: string, own: string, ofPrimary: 
 async function commitConverted({ primary, standbys }: Sessions): Promise<void> {
   await primary.take('archive');
   await primary.take('convert');
-  const catalog = standbys.length === 0 ? '' : await primary.take('catalog');
+  await primary.sendCatalog(standbys);
   // a standby that is ready cannot return by itself, so none becomes so if another is gone already
   await Promise.all(standbys.map(async (standby) => standby.take('answer')));
-  await Promise.all([primary.take('sync'), ...standbys.map(async (standby) => standby.link(catalog))]);
+  await Promise.all([primary.take('sync'), ...standbys.map(async (standby) => standby.take('link'))]);
   await primary.take('commit');
   await Promise.all(standbys.map(async (standby) => standby.take('commit')));
 }

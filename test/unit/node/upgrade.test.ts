@@ -37,18 +37,6 @@ describe('a server that is not ready', () => {
     expectUndone();
   });
 
-  it('gives up a deploy that falls silent within the catalog, as soon as anywhere else', () => {
-    const expires = 'timeout() { echo "waited $1 s" >&2; return 124; }';
-    const { status, stderr } = inNewImage(`${expires}; mkdir -p "$socket_dir"; main upgrade session <<<'link 9'`);
-    expect(stderr).toContain('waited 30 s');
-    expect(status).toBe(1);
-  });
-
-  it('takes a large catalog, and nothing of the next step', () => {
-    const sent = '{ head --bytes 600001 /dev/zero; echo ping; }';
-    expect(succeeds(inNewImage(`${sent} | { receive_catalog 600001 | wc -c; cat; }`)).stdout).toBe('600001\nping\n');
-  });
-
   it('cannot be committed from outside', () => {
     expect(upgrade('commit').stderr).toContain('this server is not ready');
     expect(running()).toBe('17');
@@ -96,6 +84,56 @@ describe('a server that is ready', () => {
     expect(succeeds(inNewImage('main state; main secret raft')).stdout).toMatch(
       new RegExp(`incarnation=match\nconfigured=yes\nformation=token\n[^]*${newKey}`),
     );
+  });
+});
+
+describe('the catalog', () => {
+  const members = 'pg_multixact/members/0000';
+  /** From the primary to a standby, through `filter`. */
+  const pass = (filter: string) => {
+    node.write(`${old}/base/5/16400`, 'rows');
+    node.write(`${prepared}/main/${members}`, 'lockers');
+    return inNewImage(`
+      mkdir -p "$upgrade_work_dir" "$upgraded_dir/base/5"
+      ln "$data_dir/base/5/16400" "$upgraded_dir/base/5"
+      (main upgrade send) >"$node_root/packed"
+      rm -r "$upgraded_dir"
+      ${filter} <"$node_root/packed" | main upgrade receive`);
+  };
+
+  it('brings the multixacts, and a standby links its own rows', () => {
+    succeeds(pass('cat'));
+    succeeds(inNewImage('upgrade_link'));
+    expect(node.read(`${prepared}/main/${members}`)).toBe('lockers');
+    expect(node.inode(`${prepared}/main/base/5/16400`)).toBe(node.inode(`${old}/base/5/16400`));
+    expect(node.has(`${prepared}/ready`)).toBe(true);
+  });
+
+  it.each([
+    ['is empty', 'true'],
+    ['lacks its last byte', 'head --bytes -1'],
+    ['has another checksum', `perl -0777 -pe 'substr($_, -8, 1) ^= "x"'`],
+  ])('makes no standby ready if it %s', (_, filter) => {
+    expect(pass(filter).stderr).toContain('gzip: ');
+    expect(inNewImage('upgrade_link').stderr).toContain('the catalog has not arrived whole');
+    expect(node.has(`${prepared}/ready`)).toBe(false);
+  });
+
+  it('is neither sent nor taken without a session', () => {
+    for (const word of ['send', 'receive']) expect(upgrade(word).stderr).toContain('no deploy attends');
+  });
+
+  it('is given up with the session', () => {
+    const { stdout } = inNewImage(`
+      rm -r "$upgraded_dir"
+      mkdir "$upgrade_work_dir"
+      exec {silent}> >(main upgrade receive)
+      receiver=$!
+      await_true "the transfer" test -d "$upgraded_dir"
+      (main upgrade abandon)
+      wait "$receiver" || echo $?`);
+    expect(stdout).toBe('137\n');
+    expectUndone();
   });
 });
 

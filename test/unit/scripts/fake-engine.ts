@@ -8,6 +8,7 @@ import { reportVariable } from '../../../cluster/report-replicas.js';
 import { holderLabels } from '../../../scripts/access/protection.js';
 import type { Transport } from '../../../scripts/access/transport.js';
 import { partCommands, together, type Part } from '../../../scripts/access/image/volume-reading.js';
+import { systemClock } from '../../../scripts/lib/clock.js';
 import { messageOf } from '../../../scripts/lib/errors.js';
 import type { Ended } from '../../../scripts/lib/shell.js';
 import { archiveIn, Failure, type FakeServer, type FakeSite } from './fake-site.js';
@@ -31,7 +32,8 @@ export function transportOf(world: FakeWorld): Transport {
       }
     },
     spawn(args) {
-      if (args[0] === 'exec') return session(world, world.server(args[2]));
+      if (args.at(-1) === 'session') return session(world, world.server(args[2]));
+      if (args[0] === 'exec') return relayed(world, world.server(args[2]), args.slice(3));
       return args.includes('--name') ? lock() : storeReader(world, args);
     },
     // it declines TLS; FakeWorld answers for pg
@@ -163,6 +165,34 @@ function storeReader(world: FakeWorld, args: readonly string[]): ChildProcess {
     setImmediate(() => child.emit('close', storeProblem === undefined ? 0 : 1, null));
   };
   const child = childOf(new Writable({ write }), () => undefined);
+  return child as unknown as ChildProcess;
+}
+
+/** One end of a relay. That of a sample takes a second for 10 MB. */
+function relayed(world: FakeWorld, server: FakeServer, command: readonly string[]): ChildProcess {
+  const close = (status: number, output: string, errors = '') => {
+    if (child.stdout.writableEnded) return;
+    child.stdout.end(output);
+    child.stderr.end(errors);
+    child.emit('close', status, null);
+  };
+  const child = childOf(new PassThrough().resume(), () => {
+    close(1, '');
+  });
+  const play = async (step: string, output: string) => {
+    try {
+      await world.arrive();
+      if (server.condition !== 'running') throw new Error('the connection has ended');
+      if (command.includes('upgrade'))
+        world.change(server, `upgrade ${step}`, () => takeStep(server, [step], () => undefined));
+      else if (step === 'send') await systemClock.sleep(1_000);
+      close(0, output);
+    } catch (error) {
+      close(1, '', messageOf(error));
+    }
+  };
+  if (command[0] === 'sh') void play('send', command[3] ?? '');
+  else child.stdin.on('finish', () => void play('receive', '10000000'));
   return child as unknown as ChildProcess;
 }
 

@@ -184,6 +184,8 @@ describe('a step of the pause that fails', () => {
     '1 session level',
     '1 session archive',
     '1 session convert',
+    '1 upgrade send',
+    '3 upgrade receive',
     '1 session sync',
     '3 session link',
     '1 session commit',
@@ -223,6 +225,7 @@ describe('an interrupted upgrade', () => {
   it.each([
     [/db 2 record upgrade/, 17],
     [/db 1 session stop/, 17],
+    [/db 2 upgrade receive/, 17],
     [/db 3 session link/, 17],
     [/db 1 session commit/, 17],
     [/db 2 session commit/, 18],
