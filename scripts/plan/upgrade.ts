@@ -1,13 +1,22 @@
 /** What the review says of a change of PostgreSQL's major version. Pure. */
 import { downgradeText, newestVersion, oldestVersion } from '../../cluster/postgres-version.js';
+import { sizeText } from '../status/format.js';
 import { count, listSome } from './format.js';
 import type { Procedure } from './procedure.js';
 import { doubt, finding, refused, type Finding, type ReviewInput } from './situation.js';
 
+/** The commit log and the multixacts. */
+export interface History {
+  readonly bytes: number;
+  /** Of the pause, for their copy and their transfer to the standbys. */
+  readonly seconds: number;
+}
+
 /** The fields are missing where the servers could not be asked. */
 export interface PlannedUpgrade {
-  /** Seconds, estimated from the catalog. */
+  /** Seconds, estimated from the catalog and the history. */
   readonly pause?: number;
+  readonly history?: History;
   /** Seconds that the rehearsal may show. */
   readonly maxPause?: number;
   /** Those that are rebuilt. */
@@ -27,6 +36,15 @@ function declaredChange({ changes }: ReviewInput): 'up' | 'down' | undefined {
   return change && (Number(change.from) < Number(change.to) ? 'up' : 'down');
 }
 
+/** Continues a sentence about a pause that is too long. */
+export function historyAdvice({ bytes, seconds }: History): string {
+  if (seconds === 0) return '';
+  return (
+    `. Of the pause, ${seconds} s are for ${sizeText(bytes)} of commit log and multixacts; to remove them, ` +
+    'freeze all databases, template0 too (docs/guide/postgres-versions.md)'
+  );
+}
+
 export function upgradeWarnings(input: ReviewInput): Finding[] {
   if (input.upgrade === undefined && declaredChange(input) === 'down') {
     const cause = downgradeText(newestVersion, oldestVersion);
@@ -34,7 +52,7 @@ export function upgradeWarnings(input: ReviewInput): Finding[] {
   }
   const upgrade = upgradeOf(input);
   if (upgrade === undefined) return [];
-  const { pause, maxPause, indexes } = upgrade;
+  const { pause, maxPause, history, indexes } = upgrade;
   const rebuilt =
     indexes === undefined
       ? 'Which indexes it rebuilds afterwards is not known.'
@@ -43,7 +61,7 @@ export function upgradeWarnings(input: ReviewInput): Finding[] {
         : `Afterwards it rebuilds ${indexes.length === 1 ? 'one index' : `${indexes.length} indexes`}, which may miss rows until then: ${listSome(indexes)}.`;
   const limit =
     pause !== undefined && maxPause !== undefined && pause > maxPause
-      ? ` The estimate is above maxUpgradePause (${maxPause}), so expect a refusal.`
+      ? ` The estimate is above maxUpgradePause (${maxPause}), so expect a refusal${history ? historyAdvice(history) : ''}.`
       : '';
   return [
     finding(
@@ -60,13 +78,16 @@ export function upgradeWarnings(input: ReviewInput): Finding[] {
 export function withUpgrade(procedure: Procedure, upgrade: PlannedUpgrade | undefined): Procedure {
   if (upgrade === undefined) return procedure;
   const { pause } = upgrade;
-  const time = pause === undefined ? 'a time that grows with the number of tables' : `about ${count(pause, 'second')}`;
+  const time =
+    pause === undefined
+      ? 'a time that grows with the number of tables and of unfrozen transactions'
+      : `about ${count(pause, 'second')}`;
   return {
     ...procedure,
     steps: [
       ...procedure.steps,
       `the data is verified and backed up, while PostgreSQL ${oldestVersion} serves`,
-      `all servers stop, and are upgraded in place to PostgreSQL ${newestVersion}; no data is copied`,
+      `all servers stop, and are upgraded in place to PostgreSQL ${newestVersion}; no table is copied`,
       'a backup, the extensions, indexes and statistics, and another verification follow',
     ],
     leadership: 'The server with the lowest id leads afterwards, in a new Raft group.',

@@ -40,5 +40,15 @@ export const snippets = {
   poolerStateAndPassword: reads('sh', '-c', 'pgraft-pooler state && cat /var/lib/pgraft-pooler/pgpass'),
 };
 
+/** In the data directory: the commit log and the multixacts. */
+export const historyFolders = ['pg_xact', 'pg_multixact/members', 'pg_multixact/offsets'];
+
+/** For relay(): up to 32 MB of those, packed like the catalog of an upgrade. A vacuum may remove a file meanwhile. */
+const sample = `cd ${versionDirectory}/main && find ${historyFolders.join(' ')} -type f | shuf -n 128 | xargs cat | gzip --fast`;
+export const historySample = {
+  send: ['sh', '-c', sample],
+  receive: ['bash', '-o', 'pipefail', '-c', 'gzip --decompress | wc --bytes'],
+};
+
 /** For changeVolume(). */
 export const decideUpgrade = (step: 'abandon' | 'commit' | 'undo') => ['-c', `pgraft-node upgrade ${step}`];

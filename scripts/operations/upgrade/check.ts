@@ -9,9 +9,10 @@ import { withLive, type Live } from '../../access/open.js';
 import { readServerRecords } from '../../access/server-records.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import type { PlannedUpgrade } from '../../plan/upgrade.js';
+import { historyAdvice, type PlannedUpgrade } from '../../plan/upgrade.js';
 import { declarationRecord } from '../shared/declaration.js';
 import { decide, type Decision } from './decide.js';
+import { measureHistory } from './history.js';
 import { describeIndex, listStaleIndexes } from './indexes.js';
 import { findLibraryRefusals } from './libraries.js';
 import { findUpgradeObstacles } from './obstacles.js';
@@ -59,7 +60,9 @@ export async function previewUpgrade(
     if (primary === undefined) return { refusals: hasNewerImage(objects) ? [] : refusals.map(ofUpgrade), upgrade: {} };
     if (isBuilt) refusals.push(...(await librariesOf(cluster, live.docker)));
     const indexes = (await listStaleIndexes(primary.query)).map(describeIndex);
-    const upgrade = { pause: await estimatePause(primary.query), indexes, maxPause: maxPauseOf(cluster) };
+    const history = await measureHistory(cluster, primary.query, live);
+    const pause = (await estimatePause(primary.query)) + history.seconds;
+    const upgrade = { pause, history, indexes, maxPause: maxPauseOf(cluster) };
     return { refusals: refusals.map(ofUpgrade), upgrade };
   }).catch((error: unknown) => {
     throw new UserError(`the upgrade could not be checked: ${messageOf(error)}`);
@@ -75,12 +78,14 @@ export async function expectUpgradable(cluster: HookCluster, live: Live, report:
       if (found.primary === undefined || refusals.length > 0) throw new UserError(refusals.join('\n       '));
       return found.primary;
     });
-    const pause = await report.step('the upgrade is rehearsed on a copy of the schema', async () =>
+    const conversion = await report.step('the upgrade is rehearsed on a copy of the schema', async () =>
       rehearsePause(cluster, primary, live.docker),
     );
+    const history = await measureHistory(cluster, primary.query, live);
+    const pause = conversion + history.seconds;
     if (pause > maxPauseOf(cluster))
       throw new UserError(
-        `by its rehearsal it pauses the cluster for about ${pause} s, and maxUpgradePause is ${maxPauseOf(cluster)}; raise that to accept the pause`,
+        `by its rehearsal it pauses the cluster for about ${pause} s, and maxUpgradePause is ${maxPauseOf(cluster)}; raise that to accept the pause${historyAdvice(history)}`,
       );
     report.note(`by the rehearsal, reads and writes will pause for about ${pause} s`);
   } catch (error) {

@@ -1,4 +1,4 @@
-/** How long an upgrade lets clients wait: estimated from the catalog, or rehearsed on a copy of the schema. */
+/** How long an upgrade lets clients wait: estimated from the catalog, or rehearsed on a copy of the schema. history.ts has the rest. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { defaultMaxUpgradePause, oldestVersion } from '../../../cluster/postgres-version.js';
 import type { Docker } from '../../access/docker.js';

@@ -167,6 +167,38 @@ describe('an upgrade stops no server', () => {
   });
 });
 
+describe('2 GB of multixacts', () => {
+  const aged = (context: Context = {}) => {
+    const cluster = rolled(context);
+    answer(cluster, /pg_ls_dir\(folder\)/, { bytes: 2e9 });
+    return cluster;
+  };
+
+  it.each([
+    [1, 40],
+    [3, 240],
+  ])('add their copy and their transfer to the estimate for %i servers', async (nodes, seconds) => {
+    const { world, site } = aged({ nodes });
+    const { upgrade } = await world.command(site, async ({ docker }) =>
+      previewUpgrade(site.cluster, { objects: await docker.objects('db'), isBuilt: true }),
+    );
+    expect(upgrade.history?.seconds).toBeGreaterThanOrEqual(seconds);
+    expect(upgrade.pause).toBeGreaterThan(seconds);
+    expect(world.changes).toEqual([]);
+  });
+
+  it('are refused with the remedy before a server stops, unless that pause is allowed', async () => {
+    const cluster = aged();
+    await expect(cluster.deploy()).rejects.toThrow(
+      /maxUpgradePause is 60.* 1\.9 GiB of commit log .* freeze all databases, template0 too/,
+    );
+    expect(cluster.world.changesLike(/session/)).toEqual([]);
+    cluster.site.redeclare({ postgresVersion: 18, maxUpgradePause: 86_400 });
+    await cluster.deploy();
+    expectServing(cluster, 18);
+  });
+});
+
 describe('a step of the pause that fails', () => {
   it('stops no server while a consumer has not confirmed the last commit', async () => {
     const cluster = rolled();
