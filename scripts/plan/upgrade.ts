@@ -69,7 +69,7 @@ export function upgradeWarnings(input: ReviewInput): Finding[] {
         `goes back to ${oldestVersion} and loses nothing. After it, ${oldestVersion} takes a new cluster.`,
     ),
     finding(
-      `The upgrade updates every extension, and begins a new archive if there are backups. ${rebuilt} Partition keys, constraints and materialized views are not checked against the newer Unicode.`,
+      `The upgrade updates every extension without a declared version, and begins a new archive if there are backups. ${rebuilt} Partition keys, constraints and materialized views are not checked against the newer Unicode.`,
     ),
     doubt(`The deploy rehearses the upgrade on a copy of the schema, and changes no server if that fails.${limit}`),
   ];

@@ -12,10 +12,11 @@ import type { Report } from '../../lib/report.js';
 import { historyAdvice, type PlannedUpgrade } from '../../plan/upgrade.js';
 import { declarationRecord } from '../shared/declaration.js';
 import { decide, type Decision } from './decide.js';
+import { findLibrariesLeftBehind } from './extensions.js';
 import { measureHistory } from './history.js';
 import { describeIndex, listStaleIndexes } from './indexes.js';
 import { findLibraryRefusals } from './libraries.js';
-import { findUpgradeObstacles } from './obstacles.js';
+import { findUpgradeObstacles, type Primary } from './obstacles.js';
 import { declarationRefusals } from './other-changes.js';
 import { estimatePause, maxPauseOf, rehearsePause } from './pause.js';
 
@@ -58,7 +59,7 @@ export async function previewUpgrade(
     const { refusals, primary } = await findUpgradeObstacles(cluster, live);
     // once the roll has begun, the deploy repairs the servers before it applies the rules
     if (primary === undefined) return { refusals: hasNewerImage(objects) ? [] : refusals.map(ofUpgrade), upgrade: {} };
-    if (isBuilt) refusals.push(...(await librariesOf(cluster, live.docker)));
+    if (isBuilt) refusals.push(...(await librariesOf(cluster, primary, live.docker)));
     const indexes = (await listStaleIndexes(primary.query)).map(describeIndex);
     const history = await measureHistory(cluster, primary.query, live);
     const pause = (await estimatePause(primary.query)) + history.seconds;
@@ -74,7 +75,10 @@ export async function expectUpgradable(cluster: HookCluster, live: Live, report:
   try {
     const primary = await report.step('nothing stands in the way of the upgrade', async () => {
       const found = await findUpgradeObstacles(cluster, live);
-      const refusals = [...found.refusals, ...(found.primary ? await librariesOf(cluster, live.docker) : [])];
+      const refusals = [
+        ...found.refusals,
+        ...(found.primary ? await librariesOf(cluster, found.primary, live.docker) : []),
+      ];
       if (found.primary === undefined || refusals.length > 0) throw new UserError(refusals.join('\n       '));
       return found.primary;
     });
@@ -93,10 +97,13 @@ export async function expectUpgradable(cluster: HookCluster, live: Live, report:
   }
 }
 
-async function librariesOf({ server, nodes }: HookCluster, docker: Docker): Promise<string[]> {
-  return findLibraryRefusals(server.image, nodes[0]?.container ?? '', docker);
+async function librariesOf(cluster: HookCluster, { query }: Primary, docker: Docker): Promise<string[]> {
+  return [
+    ...(await findLibraryRefusals(cluster.server.image, cluster.nodes[0]?.container ?? '', docker)),
+    ...(await findLibrariesLeftBehind(cluster, query, docker)),
+  ];
 }
 
-function ofUpgrade(cause: string): string {
+export function ofUpgrade(cause: string): string {
   return `the upgrade to PostgreSQL ${newestVersion} cannot begin: ${cause}`;
 }

@@ -1,6 +1,6 @@
 /** What follows an upgrade while the new version serves. Each task can be interrupted and repeated. */
 import { commandName } from '../../../base/commands.mjs';
-import type { HookCluster } from '../../../cluster/hook-input.js';
+import type { Declaration } from '../../../cluster/declaration.js';
 import type { Live } from '../../access/open.js';
 import { withConsole } from '../../access/pool-console.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
@@ -19,12 +19,12 @@ import { backupServer, makeBackup, readBackupsOf } from '../backups/make-backup.
 import { storePasswords } from '../backups/stored-passwords.js';
 import { settle } from '../shared/settle.js';
 import { awaitSlotCopies } from '../leader/await-slots.js';
+import { pinsOf } from './extensions.js';
 import { listDatabases, listStaleIndexes, rebuildIndexes } from './indexes.js';
 import { linkSystems } from './link-systems.js';
 import { expectVerified } from './verified.js';
 
-interface FollowUp {
-  readonly cluster: HookCluster;
+interface FollowUp extends Declaration {
   readonly live: Live;
   readonly report: Report;
   readonly record: UpgradeRecord;
@@ -52,7 +52,12 @@ const tasks: Readonly<Record<UpgradeTask, (work: FollowUp) => Promise<void>>> = 
 };
 
 /** Does every task that it can. @throws UserError naming those that have failed */
-export async function followUp(cluster: HookCluster, begun: UpgradeRecord, live: Live, report: Report): Promise<void> {
+export async function followUp(
+  { cluster, catalog }: Declaration,
+  begun: UpgradeRecord,
+  live: Live,
+  report: Report,
+): Promise<void> {
   let record = begun;
   const save: FollowUp['save'] = async (change) => {
     record = { ...record, ...change };
@@ -64,7 +69,7 @@ export async function followUp(cluster: HookCluster, begun: UpgradeRecord, live:
   const failures: string[] = [];
   for (const task of begun.left) {
     try {
-      await tasks[task]({ cluster, live, report, record, save });
+      await tasks[task]({ cluster, catalog, live, report, record, save });
       await save({ left: record.left.filter((one) => one !== task) });
     } catch (error) {
       failures.push(messageOf(error));
@@ -117,13 +122,18 @@ async function pools({ live: { prefix, docker } }: FollowUp): Promise<void> {
     });
 }
 
-/** An extension works at its old version, so one that refuses its update is a warning. pgraft has a step of its own. */
-async function extensions({ live, report }: FollowUp): Promise<void> {
+/**
+ * An extension works at its old version, so one that refuses its update is a warning. pgraft has a step of its own, and so
+ * have declared versions.
+ */
+async function extensions({ catalog, live, report }: FollowUp): Promise<void> {
+  const pins = pinsOf(catalog);
   const query = await awaitPrimary(live);
   const text = `select name, default_version as version from pg_available_extensions
                  where installed_version <> default_version and name <> 'pgraft' order by name`;
   for (const database of await listDatabases(query)) {
     for (const { name, version } of await query<{ name: string; version: string }>(text, { database })) {
+      if (pins.some((pin) => pin.database === database && pin.name === name)) continue;
       const update = `alter extension ${escapeIdentifier(name)} update`;
       const outcome = await query(update, { database, deadline: longDeadline }).then(
         () => `database ${database}: extension ${name} updated to ${version}`,

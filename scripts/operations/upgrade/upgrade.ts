@@ -1,4 +1,5 @@
 /** The reconciler's step that brings the data to the declared version of PostgreSQL, once all servers have its image. */
+import type { Declaration } from '../../../cluster/declaration.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
 import { oldestVersion } from '../../../cluster/postgres-version.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
@@ -10,36 +11,41 @@ import { readServerRecords, writeServerRecord } from '../../access/server-record
 import { upgradeRecord, upgradeTasks } from '../../access/upgrade-record.js';
 import { primaryOf } from '../../access/view.js';
 import { awaitPrimary } from '../../catalog/session.js';
+import { UserError } from '../../lib/errors.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { afresh } from '../../lib/one-reading.js';
 import { archiveNow, makeBackup } from '../backups/make-backup.js';
 import { switchover } from '../leader/switchover.js';
 import type { Run } from '../shared/step.js';
-import { expectUpgradable } from './check.js';
+import { expectUpgradable, ofUpgrade } from './check.js';
 import { convertCluster } from './convert.js';
+import { findPinRefusals, pinsOf } from './extensions.js';
 import { extensionPath, followUp } from './follow-up.js';
 import { askSystemIdentifier } from './link-systems.js';
 import { expectVerified } from './verified.js';
 
 /** Only a deploy begins an upgrade, since only that is reviewed. `start` does what is left of one. */
 export async function upgradePostgres(run: Run): Promise<void> {
-  const { cluster, hook, docker, report, withLive } = run;
+  const { cluster, catalog, hook, docker, report, withLive } = run;
   const { prefix, server } = cluster;
   const version = versionOfImage(server.image);
   if (version === oldestVersion) return;
   if ((await runningVersion(prefix, server.image, docker)) < version) {
     if (hook === undefined) return;
-    await afresh(async () => withLive(async (live) => upgrade(cluster, version, live, report)));
+    await afresh(async () => withLive(async (live) => upgrade(run, version, live, report)));
   }
   const record = (await readServerRecords(prefix, docker)).get(upgradeRecord);
   if (record?.version !== version || record.left.length === 0) return;
-  await afresh(async () => withLive(async (live) => followUp(cluster, record, live, report)));
+  await afresh(async () => withLive(async (live) => followUp({ cluster, catalog }, record, live, report)));
   // the new Raft group has a new key
   await refreshSecrets(docker, prefix);
   run.healthy = undefined;
 }
 
-async function upgrade(cluster: HookCluster, version: number, live: Live, report: Report): Promise<void> {
+async function upgrade({ cluster, catalog }: Declaration, version: number, live: Live, report: Report): Promise<void> {
+  // no earlier hook knows the declared databases
+  const refusals = await findPinRefusals(pinsOf(catalog), cluster, await awaitPrimary(live), live.docker);
+  if (refusals.length > 0) throw new UserError(ofUpgrade(refusals.join('\n       ')));
   await expectUpgradable(cluster, live, report);
   await expectVerified(live, report);
   const lowest = cluster.nodes[0]?.id;

@@ -21,7 +21,8 @@ await main(async () => {
   await withLive(settings, async (live) => {
     await beginPause(cluster, settings.postgresVersion, live, openReport());
     const record = (await readServerRecords(cluster.prefix, live.docker)).get(upgradeRecord);
-    if (process.argv[2] === 'follow-up' && record !== undefined) await followUp(cluster, record, live, openReport());
+    if (process.argv[2] === 'follow-up' && record !== undefined)
+      await followUp({ cluster }, record, live, openReport());
   });
   return 0;
 });

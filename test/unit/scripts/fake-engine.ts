@@ -101,6 +101,7 @@ function docker(world: FakeWorld, args: readonly string[], input: string): strin
   }
   if (args.includes('rehearse')) return world.rehearse();
   if (args.includes('try-settings') || args.includes('try-backups')) return '';
+  if (after('--entrypoint') === 'ls') return world.filesOf18.join('\n');
   if (!args.includes('--volume')) return packages;
   const server = world.server(after('--volume').split(':')[0]);
   const program = args.includes('--entrypoint') ? after('--entrypoint') : 'pgraft-node';

@@ -57,6 +57,8 @@ export class FakeWorld {
   readonly holders = new Map<string, string>();
   /** The milliseconds that a rehearsal of pg_upgrade prints. */
   rehearse = () => '1000';
+  /** The libraries and the scripts of extensions in the image. */
+  readonly filesOf18: string[] = [];
   /** After a forced promotion, both sites may. */
   allowsTwoWriters = false;
   readonly #home = mkdtempSync(join(tmpdir(), 'pgraft-world-'));

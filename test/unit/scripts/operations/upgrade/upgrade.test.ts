@@ -199,6 +199,60 @@ describe('2 GB of multixacts', () => {
   });
 });
 
+describe('an extension', () => {
+  const pinning = (version: string, present?: string) => {
+    const cluster = rolled({
+      roles: { shop: {} },
+      databases: { shop: { owner: 'shop', extensions: [{ name: 'citext', version }] } },
+    });
+    answer(cluster, /^select datname as name from pg_database where datallowconn/, { name: 'shop' }, { name: 'other' });
+    if (present !== undefined) answer(cluster, /extversion as present/, { present });
+    cluster.world.filesOf18.push(
+      'citext--1.4.sql',
+      'citext--1.4--1.6.sql',
+      'citext--1.6--1.8.sql',
+      'cube--1.6--1.7.sql',
+    );
+    return cluster;
+  };
+
+  it('is updated only in the databases that declare no version of it', async () => {
+    const cluster = pinning('1.3', '1.3');
+    answer(cluster, /installed_version <> default_version/, { name: 'citext', version: '1.8' });
+    await cluster.deploy();
+    expect(cluster.world.notes.filter((note) => note.includes('citext'))).toEqual([
+      'database other: extension citext updated to 1.8',
+    ]);
+  });
+
+  it.each(['1.4', undefined])('may be declared at a version that only 18 has, from %s', async (present) => {
+    const cluster = pinning('1.8', present);
+    await cluster.deploy();
+    expectServing(cluster, 18);
+  });
+
+  it.each([
+    ['1.4', '1.6', 'cannot reach from 1.6; choose one of 1.6, 1.8'],
+    ['1.7', undefined, 'cannot create; choose one of 1.4, 1.6, 1.8'],
+  ])('that is declared at %s, from %s, is refused before the pause', async (version, present, refusal) => {
+    const { world, deploy } = pinning(version, present);
+    await expect(deploy()).rejects.toThrow(refusal);
+    expect(world.changesLike(/session/)).toEqual([]);
+  });
+
+  it('whose library has its release in its name needs that release for 18', async () => {
+    const cluster = pinning('1.4', '1.4');
+    answer(cluster, /as library/, { name: 'timescaledb', library: 'timescaledb-2.19.3' });
+    cluster.world.filesOf18.push('timescaledb-2.31.0.so');
+    await expect(cluster.deploy()).rejects.toThrow(
+      /shop needs timescaledb-2\.19\.3, and the packages have no .* a dump or a subscription/,
+    );
+    cluster.world.filesOf18.push('timescaledb-2.19.3.so');
+    await cluster.deploy();
+    expectServing(cluster, 18);
+  });
+});
+
 describe('a step of the pause that fails', () => {
   it('stops no server while a consumer has not confirmed the last commit', async () => {
     const cluster = rolled();
