@@ -19,6 +19,7 @@ import { findLibraryRefusals } from './libraries.js';
 import { findUpgradeObstacles, type Primary } from './obstacles.js';
 import { declarationRefusals } from './other-changes.js';
 import { estimatePause, maxPauseOf, rehearsePause } from './pause.js';
+import { findIndexRefusals } from './search-path.js';
 
 export interface VersionChange {
   /** What no image and no rehearsal can change. */
@@ -74,13 +75,11 @@ export async function previewUpgrade(
 export async function expectUpgradable(cluster: HookCluster, live: Live, report: Report): Promise<void> {
   try {
     const primary = await report.step('nothing stands in the way of the upgrade', async () => {
-      const found = await findUpgradeObstacles(cluster, live);
-      const refusals = [
-        ...found.refusals,
-        ...(found.primary ? await librariesOf(cluster, found.primary, live.docker) : []),
-      ];
-      if (found.primary === undefined || refusals.length > 0) throw new UserError(refusals.join('\n       '));
-      return found.primary;
+      const { refusals, primary: found } = await findUpgradeObstacles(cluster, live);
+      if (found !== undefined)
+        refusals.push(...(await librariesOf(cluster, found, live.docker)), ...(await findIndexRefusals(found.query)));
+      if (found === undefined || refusals.length > 0) throw new UserError(refusals.join('\n       '));
+      return found;
     });
     const conversion = await report.step('the upgrade is rehearsed on a copy of the schema', async () =>
       rehearsePause(cluster, primary, live.docker),

@@ -10,6 +10,7 @@ import { UserError } from '../../lib/errors.js';
 import { required } from '../../lib/shell.js';
 import { listDatabases } from './indexes.js';
 import type { Primary } from './obstacles.js';
+import { searchPathAdvice } from './search-path.js';
 
 /** Seconds on two cores; `npm run bench -- major-upgrade` shows the estimate beside the pause. `stopAndStart` is what a rehearsal lacks. */
 const costs = { stopAndStart: 5, conversion: 2, database: 0.7, relation: 0.002, largeObject: 0.0002 };
@@ -70,6 +71,7 @@ export async function rehearsePause(
   const rehearsal = { image, memory, environment, volumes, command: ['upgrade', 'rehearse'] } as const;
   const outcome = await docker.engineOf(first.volume).runContainer(rehearsal, { input, deadline });
   const { ok, stdout, cause } = answerOf(outcome);
-  if (!ok) throw new UserError(`its rehearsal on a copy of the schema has failed: ${cause}`);
+  const advice = cause.includes('during inlining') ? `; ${searchPathAdvice}` : '';
+  if (!ok) throw new UserError(`its rehearsal on a copy of the schema has failed: ${cause}${advice}`);
   return withRest(Number(stdout) / 1000, (await count(query)).largeObjects);
 }

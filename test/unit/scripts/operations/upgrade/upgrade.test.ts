@@ -119,6 +119,17 @@ describe('an upgrade stops no server', () => {
       withFile('ssl_crl_file', '/var/lib/postgresql/17/crl', 'a.conf'),
       'which an upgrade deletes',
     ],
+    [
+      'an index that cannot be computed',
+      (cluster) => {
+        answer(cluster, /^select datname as name from pg_database where datallowconn/, { name: 'shop' });
+        found(/distinct indrelid/)(cluster);
+        cluster.world.before(/analyze it/, () => {
+          throw Object.assign(new Error('no function'), { code: '42883' });
+        });
+      },
+      'an index could not be rebuilt on it in database shop (no function); give the functions',
+    ],
     ['a server that is no member', ({ site }) => site.members.pop(), 'not a member of the Raft group'],
     [
       'a rehearsed pause that is too long',
