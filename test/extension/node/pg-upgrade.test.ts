@@ -4,9 +4,13 @@ import { extensionVersion } from '../../../cluster/extension.js';
 import { openDocker } from '../../../scripts/access/docker.js';
 import { surveyExtensions } from '../../../scripts/access/outdated-extensions.js';
 import { openSql } from '../../../scripts/access/sql.js';
-import { queryAt } from '../../../scripts/catalog/session.js';
+import { queryAt, type Query } from '../../../scripts/catalog/session.js';
 import { systemClock } from '../../../scripts/lib/clock.js';
 import { updateExtensionsOf } from '../../../scripts/operations/extensions/update-extensions.js';
+import { measureHistory } from '../../../scripts/operations/upgrade/history.js';
+import { findIndexRefusals } from '../../../scripts/operations/upgrade/search-path.js';
+import { followGuide, oldIndexSql } from '../../cluster/major-upgrade/guide.js';
+import { fillLivedIn } from '../../support/lived-in/contents.js';
 import { ensureImage } from '../../support/image.js';
 import { docker, NodeContainer, secrets } from '../../support/node-container.js';
 import { releasedImage } from '../../support/released-image.js';
@@ -28,6 +32,11 @@ function serverOf(itsImage: string, logical: boolean): NodeContainer {
 afterEach(() => {
   serverOf(image, false).dispose();
 });
+
+function queryOf(server: NodeContainer): Query {
+  const endpoint = { host: '127.0.0.1', port: Number(docker(['port', server.hostname, '5432']).split(':').at(-1)) };
+  return queryAt(endpoint, (options) => openSql(secrets.superuser_password, options));
+}
 
 async function fill(server: NodeContainer, logical: boolean): Promise<void> {
   await formAlone(server);
@@ -106,6 +115,48 @@ describe('a new cluster', () => {
   });
 });
 
+describe('the lived-in database', () => {
+  async function livedIn(): Promise<NodeContainer> {
+    const server = serverOf(image, false);
+    await fill(server, false);
+    server.sql('create role shop; create role web; create role clerk');
+    server.sql('create database shop owner shop');
+    await fillLivedIn(async (text) => Promise.resolve(server.sql(text, 'shop')), 'basic');
+    return server;
+  }
+
+  it('passes pg_upgrade once its functions have a search_path, as the guide says', async () => {
+    const server = await livedIn();
+    server.sql(oldIndexSql, 'shop');
+    await expect(findIndexRefusals(queryOf(server))).resolves.toEqual([
+      expect.stringContaining('on public.products in database shop (function unaccent(text) does not exist)'),
+    ]);
+    await followGuide(server.hostname, 'Functions that name no schema', 'shop');
+    await expect(findIndexRefusals(queryOf(server))).resolves.toEqual([]);
+    await expectUpgrade(server, false);
+  });
+
+  it("has a history that counts in the pause, until the guide's freezing removes it", async () => {
+    const server = await livedIn();
+    const subtransaction = 'begin update busy set n = n where n = i; exception when division_by_zero then null; end';
+    server.sql('create table busy (n int primary key); insert into busy select generate_series(1, 50000)');
+    server.sql(
+      `do $$ begin perform from busy for key share; for i in 1..50000 loop ${subtransaction}; end loop; end $$`,
+    );
+    server.sql('checkpoint');
+    // it stands for its standby too
+    const node = { container: server.hostname };
+    const tools = { docker: openDocker(), clock: systemClock };
+    const measure = async () => measureHistory({ nodes: [node, node] }, queryOf(server), tools);
+    const { bytes, seconds } = await measure();
+    expect(bytes).toBeGreaterThan(1e6);
+    expect(seconds).toBeGreaterThan(0);
+    await followGuide(server.hostname, 'A long history', 'postgres');
+    expect((await measure()).seconds).toBe(0);
+    expect(server.sql("select datallowconn from pg_database where datname = 'template0'")).toBe('f');
+  });
+});
+
 describe('a cluster of 7b03924', () => {
   let released: string;
   beforeAll(async () => {
@@ -120,11 +171,10 @@ describe('a cluster of 7b03924', () => {
     const server = serverOf(image, logical);
     server.create();
     await awaitWritable(server);
-    const endpoint = { host: '127.0.0.1', port: Number(docker(['port', server.hostname, '5432']).split(':').at(-1)) };
     const notes: string[] = [];
     await updateExtensionsOf(healthyView(1), {
       survey: async () => surveyExtensions(openDocker(), server.hostname, { deadline: 60_000 }),
-      queryOf: () => queryAt(endpoint, (options) => openSql(secrets.superuser_password, options)),
+      queryOf: () => queryOf(server),
       clock: systemClock,
       report: { note: (line) => notes.push(line) },
     });
