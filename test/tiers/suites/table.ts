@@ -70,7 +70,11 @@ export const suites: readonly Suite[] = [
   {
     name: 'postgres-18',
     version: 18,
-    tests: [...inside('cluster', 'major-upgrade/deploy major-upgrade/faults postgres-18'), 'extension/node/versions'],
+    tests: [
+      ...inside('cluster/major-upgrade', 'deploy faults lived-in'),
+      'cluster/postgres-18',
+      'extension/node/versions',
+    ],
   },
 ];
 
