@@ -100,6 +100,8 @@ RUN if [ -n "$PACKAGES" ]; then \
       && apt-get clean \
       && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/debconf/*-old /var/log/apt /var/log/*.log; \
     fi
+COPY earlier-libraries.sh /tmp/
+RUN bash /tmp/earlier-libraries.sh && rm /tmp/earlier-libraries.sh
 ENV LANG=C.UTF-8 PATH=/usr/lib/postgresql/$PG_MAJOR/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin
 COPY --from=build /usr/lib/locale/locale-archive /usr/lib/locale/locale-archive
 COPY --from=build /out/ /

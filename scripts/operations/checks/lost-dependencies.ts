@@ -41,6 +41,9 @@ const deadlines = { read: 600_000, image: 120_000 };
 /** Their extensions load them when they are used, so preloading them is optional. */
 const loadedOnDemand = /^(pg_prewarm|plpgsql|plperl|plpython3|pltcl|vector|postgis.*)$/;
 
+/** As `timescaledb-2.31.0`. images/server/earlier-libraries.sh keeps such libraries. */
+const hasRelease = /-\d+(\.\d+)+$/;
+
 const subject = 'Whether the data needs a package or a library that the deploy removes';
 
 /**
@@ -135,6 +138,12 @@ async function ownedBy(
 
 function packageRefusals(lost: readonly Dependency[], removed: readonly string[]): string[] {
   if (lost.length === 0) return [];
+  if (removed.length === 0 && lost.every(({ target }) => hasRelease.test(target)))
+    return [
+      `the new image lacks what the data uses: ${someOf(needsOf(lost))}; its package has a newer release, and the build did not get ` +
+        'the earlier library. Build again with access to apt-archive.postgresql.org, or move to a new cluster by a dump or a ' +
+        'subscription (docs/guide/postgres-versions.md)',
+    ];
   const fix = removed.length === 0 ? 'add the package that has it to' : `keep ${removed.join(', ')} in`;
   return [
     `the new image lacks what the data uses: ${someOf(needsOf(lost))}; ${fix} packages (PGRAFT_PACKAGES), or drop what uses it first`,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { HookCluster } from '../../../../../cluster/hook-input.js';
+import type { Engine } from '../../../../../scripts/access/engine.js';
 import type { Outcome } from '../../../../../scripts/lib/shell.js';
 import { findLostDependencies } from '../../../../../scripts/operations/checks/lost-dependencies.js';
 import { failed, fakeDocker, ok } from '../../fakes.js';
@@ -50,6 +51,21 @@ describe('the removal of a package', () => {
 
   it('is unchecked when no server runs', async () => {
     expect((await find(keeping(), used, [])).unchecked).toEqual([expect.stringContaining('no server answers')]);
+  });
+});
+
+describe('a new image with the same packages', () => {
+  it.each([
+    ['timescaledb-2.31.0', 'its package has a newer release'],
+    ['postgis-3', 'add the package that has it'],
+  ])('that lacks %s is refused with the way on', async (name, advice) => {
+    const engine = { runContainer: async () => Promise.resolve(ok(extension(name, 'absent'))) } as unknown as Engine;
+    const docker = { ...fakeDocker([], () => ok(extension(name))), engineOf: () => engine };
+    const situation = { containers: [server], answering: [server], isBuilt: true };
+    const { refusals } = await findLostDependencies(declare({ packages, preloadLibraries }, 'i:2').server, situation, {
+      docker,
+    });
+    expect(refusals).toEqual([expect.stringContaining(advice)]);
   });
 });
 
