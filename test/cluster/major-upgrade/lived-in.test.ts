@@ -18,6 +18,7 @@ import { deployDeadline, servers } from './rolled-cluster.js';
 vi.setConfig({ testTimeout: 3 * deployDeadline, hookTimeout: 4 * deployDeadline });
 
 const upgrade = { ...basicProps, postgresVersion: 18, upgradeWithoutBackup: true };
+const expected = { part: 'basic', ownsExtension: false } as const;
 
 /** 2 GiB in segments that no row refers to. They pack to a third, as real ones do. */
 const padding = String.raw`
@@ -114,8 +115,8 @@ it('keeps within 1.5 times its estimate once that is allowed, and the deploy wit
 it('leaves the database whole, with its declared version of citext, also on a former standby', async () => {
   expect(await inShop('show server_version')).toMatch(/^18/);
   await inShop(['slug', 'fold', 'is_code'].map((name) => `alter function util.${name} reset search_path`).join(';'));
-  await expectWhole(inShop, { part: 'basic' });
+  await expectWhole(inShop, expected);
   const { status, output } = await project.npm('switchover', 'replica1');
   expect(status, output).toBe(0);
-  await expectWhole(inShop, { part: 'basic' });
+  await expectWhole(inShop, expected);
 });

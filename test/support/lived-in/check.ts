@@ -11,7 +11,7 @@ export interface Expected {
   readonly wasLoaded?: boolean;
   /** The groups of `readOnly` and `readWrite` have their rights. Not so before a deploy has seen it. @default true */
   readonly isShared?: boolean;
-  /** The extension that `shop` created is still its own. Not so after a dump by hand. @default true */
+  /** The extension that `shop` created is still its own. Not so after a dump by hand, or pg_upgrade. @default true */
   readonly ownsExtension?: boolean;
 }
 
