@@ -13,7 +13,7 @@ import { historyAdvice, type PlannedUpgrade } from '../../plan/upgrade.js';
 import { declarationRecord } from '../shared/declaration.js';
 import { decide, type Decision } from './decide.js';
 import { findLibrariesLeftBehind } from './extensions.js';
-import { measureHistory } from './history.js';
+import { findRoomRefusals, measureHistory } from './history.js';
 import { describeIndex, listStaleIndexes } from './indexes.js';
 import { findLibraryRefusals } from './libraries.js';
 import { findUpgradeObstacles, type Primary } from './obstacles.js';
@@ -63,6 +63,7 @@ export async function previewUpgrade(
     if (isBuilt) refusals.push(...(await librariesOf(cluster, primary, live.docker)));
     const indexes = (await listStaleIndexes(primary.query)).map(describeIndex);
     const history = await measureHistory(cluster, primary.query, live);
+    refusals.push(...(await findRoomRefusals(cluster, history, live)));
     const pause = (await estimatePause(primary.query)) + history.seconds;
     const upgrade = { pause, history, indexes, maxPause: maxPauseOf(cluster) };
     return { refusals: refusals.map(ofUpgrade), upgrade };
@@ -85,6 +86,8 @@ export async function expectUpgradable(cluster: HookCluster, live: Live, report:
       rehearsePause(cluster, primary, live.docker),
     );
     const history = await measureHistory(cluster, primary.query, live);
+    const [lack] = await findRoomRefusals(cluster, history, live);
+    if (lack !== undefined) throw new UserError(lack);
     const pause = conversion + history.seconds;
     if (pause > maxPauseOf(cluster))
       throw new UserError(

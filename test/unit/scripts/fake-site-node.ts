@@ -63,6 +63,7 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
   if (script.includes('for name in $names'))
     return world.read(server, 'list the store', () => `${world.listStore(path).join('\n')}\n`);
   if (script.includes('dpkg-query')) return packages;
+  if (script.startsWith('stat --file-system')) return `disk ${world.freeBytes} 1`;
   if (script.includes('state=absent')) return world.read(server, 'dependencies', () => server.dependencies);
   // nothing is outdated or linked twice
   if (script.includes('ask postgres') || script.startsWith('find ')) return '';

@@ -59,6 +59,8 @@ export class FakeWorld {
   rehearse = () => '1000';
   /** The libraries and the scripts of extensions in the image. */
   readonly filesOf18: string[] = [];
+  /** Of the one disk that all servers share. */
+  freeBytes = 2 ** 40;
   /** After a forced promotion, both sites may. */
   allowsTwoWriters = false;
   readonly #home = mkdtempSync(join(tmpdir(), 'pgraft-world-'));

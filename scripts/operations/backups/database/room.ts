@@ -13,6 +13,8 @@ export interface Sizes {
   readonly wal: number;
   /** What the temporary server has yet to write, on the first engine. */
   readonly temporary: number;
+  /** What must stay free on each disk. @default 1 GiB */
+  readonly spare?: number;
 }
 
 /** With less, a primary gives up WAL that waits for the archive (images/server/node/pgraft-archive). */
@@ -33,17 +35,18 @@ export async function expectRoom(docker: Docker, servers: readonly string[], siz
     }),
   );
   const temporaryDisk = readings.find(({ engine }) => engine === docker.engines[0])?.disk;
+  const { spare = reserve } = sizes;
   const perServer = sizes.database + Math.min(sizes.database, sizes.wal);
   const problems = [...new Set(readings.map(({ disk }) => disk))].flatMap((disk) => {
     const sharing = readings.filter((reading) => reading.disk === disk);
     const free = Math.min(...sharing.map((reading) => reading.free));
     const temporary = disk === temporaryDisk ? sizes.temporary : 0;
-    const needed = sharing.length * perServer + temporary + reserve;
+    const needed = sharing.length * perServer + temporary + spare;
     if (free >= needed) return [];
     const parts = [
-      `${sizeText(perServer)} a server for the copy and its WAL`,
+      `${sizeText(perServer)} a server for the copy${sizes.wal > 0 ? ' and its WAL' : ''}`,
       ...(temporary > 0 ? [`${sizeText(temporary)} for the temporary server`] : []),
-      `${sizeText(reserve)} to spare`,
+      `${sizeText(spare)} to spare`,
     ];
     const names = sharing.map(({ container }) => container).join(', ');
     return `the disk of ${names} has ${sizeText(free)} free and needs ${sizeText(needed)}: ${parts.join(', ')}`;

@@ -198,6 +198,23 @@ describe('2 GB of multixacts', () => {
     expect(world.changes).toEqual([]);
   });
 
+  it('are refused before a server stops, also by the review, until the disk has room for each copy', async () => {
+    const cluster = aged();
+    const { world, site } = cluster;
+    site.redeclare({ postgresVersion: 18, maxUpgradePause: 86_400 });
+    world.freeBytes = 5e9;
+    const refusal = 'has 4.7 GiB free and needs 5.7 GiB: 1.9 GiB a server for the copy, 128.0 MiB to spare';
+    const { refusals } = await world.command(site, async ({ docker }) =>
+      previewUpgrade(site.cluster, { objects: await docker.objects('db'), isBuilt: true }),
+    );
+    expect(refusals).toEqual([expect.stringContaining(refusal)]);
+    await expect(cluster.deploy()).rejects.toThrow(refusal);
+    expect(world.changesLike(/session/)).toEqual([]);
+    world.freeBytes = 6.2e9;
+    await cluster.deploy();
+    expectServing(cluster, 18);
+  });
+
   it('are refused with the remedy before a server stops, unless that pause is allowed', async () => {
     const cluster = aged();
     await expect(cluster.deploy()).rejects.toThrow(
