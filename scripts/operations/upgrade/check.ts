@@ -78,7 +78,10 @@ export async function expectUpgradable(cluster: HookCluster, live: Live, report:
     const primary = await report.step('nothing stands in the way of the upgrade', async () => {
       const { refusals, primary: found } = await findUpgradeObstacles(cluster, live);
       if (found !== undefined)
-        refusals.push(...(await librariesOf(cluster, found, live.docker)), ...(await findIndexRefusals(found.query)));
+        refusals.push(
+          ...(await librariesOf(cluster, found, live.docker)),
+          ...(await findIndexRefusals(found.query, report)),
+        );
       if (found === undefined || refusals.length > 0) throw new UserError(refusals.join('\n       '));
       return found;
     });

@@ -15,7 +15,7 @@ import { ensureImage } from '../../support/image.js';
 import { docker, NodeContainer, secrets } from '../../support/node-container.js';
 import { releasedImage } from '../../support/released-image.js';
 import { run } from '../../support/shell.js';
-import { healthyView } from '../../unit/scripts/fakes.js';
+import { healthyView, silentReport } from '../../unit/scripts/fakes.js';
 import { awaitWritable, formAlone } from './one-server.js';
 
 const image = ensureImage();
@@ -128,12 +128,26 @@ describe('the lived-in database', () => {
   it('passes pg_upgrade once its functions have a search_path, as the guide says', async () => {
     const server = await livedIn();
     server.sql(oldIndexSql, 'shop');
-    await expect(findIndexRefusals(queryOf(server))).resolves.toEqual([
+    await expect(findIndexRefusals(queryOf(server), silentReport())).resolves.toEqual([
       expect.stringContaining('on public.products in database shop (function unaccent(text) does not exist)'),
     ]);
     await followGuide(server.hostname, 'Functions that name no schema', 'shop');
-    await expect(findIndexRefusals(queryOf(server))).resolves.toEqual([]);
+    await expect(findIndexRefusals(queryOf(server), silentReport())).resolves.toEqual([]);
     await expectUpgrade(server, false);
+  });
+
+  it('may have such a function in an index that is not rebuilt, once that has statistics', async () => {
+    const server = await livedIn();
+    const inShop = (text: string) => server.sql(text, 'shop');
+    inShop(`create function util.size(int) returns int immutable language plpgsql set search_path = util
+              as $$ begin return $1 + length(unaccent('a')); end $$`);
+    inShop('create table sized with (autovacuum_enabled = off) as select 1 as n; create index on sized (util.size(n))');
+    const refusals = async () => findIndexRefusals(queryOf(server), silentReport());
+    inShop('alter function util.size reset search_path');
+    await expect(refusals()).resolves.toEqual([expect.stringContaining('on public.sized in database shop')]);
+    inShop('alter function util.size set search_path = util; analyze sized');
+    inShop('alter function util.size reset search_path');
+    await expect(refusals()).resolves.toEqual([]);
   });
 
   it("has a history that counts in the pause, until the guide's freezing removes it", async () => {

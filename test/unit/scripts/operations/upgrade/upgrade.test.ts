@@ -79,6 +79,19 @@ describe('an upgrade (R42)', () => {
     expectServing(cluster, 18);
   });
 
+  it('goes on with a warning if a vacuum locks the table of an index that it would try', async () => {
+    const cluster = rolled();
+    answer(cluster, /distinct indrelid/, { name: 'it' });
+    cluster.world.before(/analyze it/, () => {
+      throw Object.assign(new Error('lock timeout'), { code: '55P03' });
+    });
+    await cluster.deploy();
+    expect(cluster.world.notes).toContainEqual(
+      expect.stringMatching(/^warning: .* it in database app \(lock timeout\)/),
+    );
+    expectServing(cluster, 18);
+  });
+
   it('is not begun by start, which is not reviewed', async () => {
     const cluster = rolled();
     await cluster.world.start(cluster.site);
