@@ -16,6 +16,7 @@ add_libraries() {
   local library
   if ! apt-get -o APT::Sandbox::User=root download "$1"; then
     echo "warning: the libraries of $1 are left out" >&2
+    rm -f ./*.deb # a part of it
     return
   fi
   dpkg-deb --extract ./*.deb files
