@@ -159,9 +159,10 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'postgres-18': { version: 18, long: ['cluster/postgres-18', ...inside('extension/node', 'regression versions')] },
   'major-upgrade': {
     version: 18,
-    long: [...inside('cluster/major-upgrade', 'deploy lived-in refusals standby-cluster'), 'hosts/major-upgrade'],
+    long: [...inside('cluster/major-upgrade', 'deploy refusals standby-cluster'), 'hosts/major-upgrade'],
   },
   'major-upgrade-faults': { version: 18, long: ['cluster/major-upgrade/faults'] },
+  'lived-in-18': { version: 18, long: ['cluster/major-upgrade/lived-in'] },
   'servers-18': {
     version: 18,
     deeper: [

@@ -70,12 +70,9 @@ export const suites: readonly Suite[] = [
   {
     name: 'postgres-18',
     version: 18,
-    tests: [
-      ...inside('cluster/major-upgrade', 'deploy faults lived-in'),
-      'cluster/postgres-18',
-      'extension/node/versions',
-    ],
+    tests: [...inside('cluster', 'major-upgrade/deploy major-upgrade/faults postgres-18'), 'extension/node/versions'],
   },
+  { name: 'lived-in-18', version: 18, tests: ['cluster/major-upgrade/lived-in'] },
 ];
 
 /** The files of all suites, relative to test/. */
