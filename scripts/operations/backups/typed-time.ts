@@ -1,5 +1,5 @@
 /**
- * Reads a time as people type it. chrono reads dates, and Luxon knows the zones. chrono is made to find
+ * Reads a time as people type it. chrono reads dates and durations, and Luxon knows the zones. chrono is made to find
  * dates in prose and guesses what is missing, so only a reading of the whole text that needed no guess counts. Pure.
  */
 import { casual, GB, type Chrono } from 'chrono-node/en';
@@ -74,9 +74,22 @@ function readDate(text: string, today: DateTime): DateTime | { readonly problem:
 
 /** A day is 24 hours here, also when the clocks were changed meanwhile. */
 function readAgo(text: string, now: number): Reading | undefined {
-  const milliseconds = readDuration(/^(.*)\sago$/is.exec(text)?.[1] ?? '', 'ms');
+  const duration = /^(.*)\sago$/is.exec(text)?.[1];
+  if (duration === undefined || isVague(text)) return undefined;
+  // chrono comes first, so that a text names the moment that it has named in 0.2.0
+  const milliseconds = countBack(text) ?? readDuration(duration, 'ms');
   if (milliseconds === undefined || !DateTime.fromMillis(now - milliseconds).isValid) return undefined;
   return { at: now - Math.round(milliseconds) };
+}
+
+/** Milliseconds. chrono also reads "2 days before 1 week ago", and rounds a fraction to the next smaller unit. */
+function countBack(text: string): number | undefined {
+  // chrono counts back on this machine's calendar, so it starts from a day that is far from any change of the clocks
+  const found = readWhole(casual, text, new Date(2001, 0, 20, 12));
+  if (found === undefined) return undefined;
+  const units = [...dateUnits, 'hour', 'minute', 'second', 'millisecond'] as const;
+  const then = DateTime.fromObject(Object.fromEntries(units.map((unit) => [unit, found.get(unit)])), { zone: 'utc' });
+  return Date.UTC(2001, 0, 20, 12) - then.toMillis();
 }
 
 /** chrono has numbers for these words. Months and years differ in length. */
