@@ -10,6 +10,7 @@ import { readExisting, type Existing } from './existing.js';
 import { describeJobs, lockedRoles, readJobs } from './jobs.js';
 import { newPassword } from './passwords.js';
 import { awaitPrimary, inEachDatabase, superuserPassword, type Query } from './session.js';
+import { regrantsFuture } from './sharing.js';
 import { databaseSteps, roleSql } from './statements.js';
 import { recordTasksSql, tasksOf, type Task } from './aftermath.js';
 import { followUp, readPlaces } from './follow-up.js';
@@ -68,7 +69,10 @@ async function warningsOf(
 ): Promise<string[]> {
   const locked = lockedRoles(changes);
   const jobs = await explained('the jobs of the roles cannot be read', readJobs(locked, existing, query));
-  const regrants = changes.flatMap((change) => describeRegrant(change) ?? []);
+  const regrants = changes.flatMap((change) => {
+    if (change.kind !== 'share-tables' && change.kind !== 'share-rows') return [];
+    return describeRegrant(change) ?? (regrantsFuture(change, existing) ? describeChange(change) : undefined) ?? [];
+  });
   return [
     ...describeJobs(locked, jobs),
     ...idleCreateDatabase(declared, existing, changes).flatMap(({ words, isNew }) => (isNew ? words : [])),

@@ -47,6 +47,19 @@ export function sharingChanges(declared: Catalog, existing: Existing): SharingCh
   });
 }
 
+/** Whether `change` gives a group that is not new the future objects of the database's owner, which a REVOKE has taken. */
+export function regrantsFuture(change: SharingChange, { roles, databases, contents }: Existing): boolean {
+  if (change.kind === 'unshare') return false;
+  const { database, creators } = change;
+  const [present, inside] = [databases.get(database), contents.get(database)];
+  // the right to connect is given last, so without it the database was never shared
+  if (present === undefined || inside === undefined || !present.connecting.includes(readGroup(database))) return false;
+  const isRead = change.kind === 'share-tables';
+  const covered = isRead ? inside.covered : inside.coveredForWrites;
+  const hasGroup = roles.has(isRead ? readGroup(database) : writeGroup(database));
+  return hasGroup && creators.includes(present.owner) && !covered.includes(present.owner);
+}
+
 /** Default privileges are by creator, so they are set for each role that is known to create objects in `database`. */
 function creatorsIn(database: string, declared: Catalog, existing: Existing): string[] {
   const owner =

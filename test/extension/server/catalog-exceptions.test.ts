@@ -54,7 +54,10 @@ it('names what the owner has revoked, in the review and in the deploy that grant
 it('tells that future tables are covered again', async () => {
   await ask('shop', 'shop', 'alter default privileges revoke select on tables from pgraft_read_shop');
   expect((await reviewed(true)).warnings).toEqual([expect.stringContaining('read all its tables, future ones too.')]);
-  await deploy(shared);
+  expect(warningsIn(await deploy(shared))).toEqual([
+    'warning: the declaration lets the readers of shop read all its tables, future ones too',
+    expect.stringContaining('roles.md#keep-a-table-from-a-role'),
+  ]);
 });
 
 it("names a revoked table before partitions and the superuser's new tables, and counts the rest", async () => {
