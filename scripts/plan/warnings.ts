@@ -360,7 +360,8 @@ function isAny(address: string | undefined): boolean {
 
 function limitWarnings(nodes: readonly NodeChange[], refusals: readonly string[]): Finding[] {
   const byName = new Map(settingChanges(nodes.flatMap((node) => node.causes)).map((change) => [change.name, change]));
-  const existing = nodes.filter(({ action }) => action !== 'added');
+  // one that has the new limits already was added by an interrupted deploy
+  const existing = nodes.filter(({ action }) => action !== 'added' && action !== 'none');
   const conflict = limitConflict(limitChanges([...byName.values()]), existing.length);
   // the rules find this too, but only with Docker
   return conflict === undefined || refusals.length > 0 ? [] : [refused(`The deploy refuses: ${conflict}.`)];

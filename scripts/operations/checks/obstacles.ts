@@ -63,8 +63,12 @@ export async function findServerObstacles(
   const isRolled = staying.some((server) => !isKept(server, cluster));
   const primary = answered.find(({ facts }) => !facts.standby);
   const leader = primary ?? leaving.answered.find(({ facts }) => !facts.standby);
+  // an interrupted deploy has added these, and they copy the data after the roll. The roll itself counts the members
+  const added = asked.filter(({ server, answer }) => !answer.ok && answer.down && isKept(server, cluster));
   const conflict =
-    isRolled && leader !== undefined && limitConflict(limitChangesOf(leader.facts, cluster), containers.length);
+    isRolled &&
+    leader !== undefined &&
+    limitConflict(limitChangesOf(leader.facts, cluster), containers.length - added.length);
   const refusals = [
     ...answered.flatMap(({ server, facts }) => obstaclesOf(server, facts, cluster)),
     ...(typeof conflict === 'string' ? [conflict] : []),

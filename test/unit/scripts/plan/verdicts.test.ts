@@ -36,6 +36,12 @@ describe('limits that are raised and lowered at once', () => {
     const { outcome } = judged(planned({ nodes: before }, { nodes: after, ...tuned }));
     expect(outcome).toBe(isRefused ? 'refused' : 'succeeds');
   });
+
+  it('are not refused for a container that an interrupted deploy has added', () => {
+    const changes = planned({ nodes: 1 }, { nodes: 2, ...set({ max_connections: '200', max_worker_processes: '8' }) });
+    const nodes = changes.nodes.map((node) => (node.action === 'added' ? { ...node, action: 'none' as const } : node));
+    expect(judged({ ...changes, nodes }).outcome).not.toBe('refused');
+  });
 });
 
 describe('an address beyond loopback', () => {

@@ -90,6 +90,18 @@ describe('a deploy is refused', () => {
     expect(found.refusals).toEqual(isRefused ? [expect.stringContaining('in two deploys: first with')] : []);
   });
 
+  it('for such limits also if the standby is stopped, but not if an interrupted deploy has only added it', async () => {
+    const tuned = declare({ nodes: 2, postgresSettings: { max_connections: 200, max_worker_processes: 8 } });
+    const limits = { max_connections: running('100'), max_worker_processes: running('9') };
+    const docker = fakeDocker([], () => ok(JSON.stringify(facts({ running: limits }))));
+    const beside = async (madeBy: HookCluster) => {
+      const second = { ...deployed(madeBy, 2), status: 'exited' as const };
+      return (await findServerObstacles([deployed(before), second], tuned, docker)).refusals;
+    };
+    expect(await beside(before)).toEqual([expect.stringContaining('in two deploys')]);
+    expect(await beside(tuned)).toEqual([]);
+  });
+
   it('when ALTER SYSTEM overrides a declared setting with another value', async () => {
     const cluster = declare({ postgresSettings: { work_mem: '8MB' } });
     const overridden = async (value: string) =>
