@@ -259,8 +259,7 @@ it('changes from one login to the other without an error, at the pool and the se
   try {
     await awaitOrders('api2');
     await stop('api', first);
-    declare({ api: { ...roles['api'], login: false } });
-    await project.mustStart({}, patience);
+    await succeeds('rotate-password', 'api', '--end-sessions');
     await awaitOrders('api2');
   } finally {
     await stop('api2', second);
