@@ -43,12 +43,12 @@ beforeAll(async () => {
     select cron.schedule(E'\\u2028<!--' || repeat('x', 500), '0 3 1 1 *', 'select 1');
     select cron.schedule('paused', '0 3 1 1 *', 'select 1')`;
   expect(await ask('shop2', 'shop', schedule)).toBe('4');
-  // Debian's edition of TimescaleDB has no add_job()
+  // Debian's edition of TimescaleDB has no add_job(). A job that has used up its retries is unscheduled
   await query(
     `update cron.job set active = false where jobname = 'paused';
      insert into _timescaledb_config.bgw_job (id, application_name, schedule_interval, max_runtime, max_retries, retry_period,
                                               proc_schema, proc_name, owner, fixed_schedule)
-     values (1000, 'retention', '1 year', '0', 0, '1 year', 'public', 'none', 'shop', false)`,
+     values (1000, 'retention', '1 year', '0', -1, '1 year', 'public', 'none', 'shop', false)`,
     inShop,
   );
 });
