@@ -112,6 +112,10 @@ it('is whole after a failover', async () => {
   await sites.must('east', 'start');
 });
 
+it('passes verify, which names the index that it cannot compare with its table', async () => {
+  expect(await sites.must('east', 'verify')).toContain('public.products_folded in database shop is not compared');
+});
+
 it('is restored, and put back in its place', async () => {
   const sql = inShop(await primary());
   await sites.must('east', 'backup');

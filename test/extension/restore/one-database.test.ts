@@ -125,12 +125,18 @@ describe('a copy', () => {
     expect(await sql(primary, 'watched_before', 'table summary; copy guarded (id) to stdout')).toBe('3\n1\n2');
   });
 
-  it('of the lived-in database is whole', async () => {
+  it('of the lived-in database is whole, until a row, an owner or a right changes', async () => {
     await sql(source, 'postgres', 'create database shop owner shop');
     await fillLivedIn(async (script) => sql(source, 'shop', script), 'basic');
     expect(await copy('shop', 'shop_before')).toEqual({ warnings: [], leftOut: [] });
     const expected = { part: 'basic', wasLoaded: true, isShared: false } as const;
     await expectWhole(async (script) => sql(primary, 'shop_before', script), expected);
+
+    const harm = `delete from accounts where id = 7; grant delete on ledger to clerk; alter large object 7002 owner to shop`;
+    await sql(primary, 'shop_before', harm);
+    await expect(expectWhole(async (script) => sql(primary, 'shop_before', script), expected)).rejects.toThrow(
+      /from accounts: 199 [^]*7001:shop 7002:shop instead of[^]*delete from ledger returning 1: 1 instead of denied/,
+    );
   });
 
   it("finds what a function names on the owner's path, which no session of a superuser gets", async () => {

@@ -102,7 +102,6 @@ const ofPackages: Probe[] = [
   ['shop', "select id from tastes order by taste <-> '[20,6]' limit 1", '20'],
   ['shop', "insert into products (code, name) values ('D', 'Creme') returning id", 'unique_violation'],
   ['postgres', "select indisvalid from pg_index where indexrelid = 'tastes_near'::regclass", 'true'],
-  ['postgres', "select extversion from pg_extension where extname = 'vector'", '0.8.0'],
   ['shop', listOf("concat_ws(':', jobname, username, active)", 'cron.job'), 'tick:shop:t'],
 ];
 
@@ -147,7 +146,7 @@ export async function expectWhole(run: RunSql, expected: Expected): Promise<void
   const wrong = probes.flatMap(([role, statement, answer], index) =>
     answers[index] === answer ? [] : `${role}: ${statement}: ${String(answers[index])} instead of ${answer}`,
   );
-  expect(wrong).toEqual([]);
+  expect(wrong, wrong.join('\n')).toEqual([]);
   if (part === 'basic') return;
   const since = await lastLine('select now()');
   const ticks = `select exists (select from public.ticks where at > '${since}' and (role, word) = ('shop', 'tick'))`;

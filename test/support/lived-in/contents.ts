@@ -67,7 +67,7 @@ const ofOthers = `
 
 const ofPackages = `
   create extension if not exists pg_cron;
-  create extension if not exists vector version '0.8.0';
+  create extension if not exists vector;
   grant usage on schema cron to shop;
   set role shop;
   create table tastes (id int primary key, taste vector(2) not null);

@@ -17,7 +17,7 @@ export const basicProps = { roles, databases: { shop: { owner: 'shop', extension
 export function wholeProps(postgresVersion: 17 | 18 = 17) {
   return {
     roles,
-    databases: { shop: { owner: 'shop', extensions: [pinned, 'pg_cron', { name: 'vector', version: '0.8.0' }] } },
+    databases: { shop: { owner: 'shop', extensions: [pinned, 'pg_cron', 'vector'] } },
     packages: ['cron', 'pgvector'].map((name) => `postgresql-${postgresVersion}-${name}`),
     preloadLibraries: ['pg_cron'],
     postgresSettings: { 'cron.database_name': 'shop', 'cron.use_background_workers': 'on', max_worker_processes: '16' },
