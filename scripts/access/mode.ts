@@ -5,6 +5,7 @@ import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
 import { SettingsError } from '../../cluster/settings/checks.js';
 import { projectDirectory } from '../lib/paths.js';
+import { declarationRecord } from './declaration-record.js';
 import { answeringObjects, type Docker } from './docker.js';
 import type { Mark } from './image/volume-reading.js';
 import { ifMajority, readServerRecords, type RecordReading } from './server-records.js';
@@ -79,7 +80,7 @@ export async function readMode(prefix: string, docker: Docker, reading: RecordRe
   ];
   const records = found && {
     site: siteIn(found),
-    isDeclared: found.get({ name: 'declaration', schema: z.unknown() }) !== undefined,
+    isDeclared: found.get({ name: declarationRecord.name, schema: z.unknown() }) !== undefined,
   };
   const facts = { servers, records, local: localRecord(prefix) };
   return { mode: modeOf(facts), isHalfway: isHalfway(facts), site: records?.site ?? {} };

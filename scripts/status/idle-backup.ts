@@ -1,5 +1,6 @@
 /** Finds a primary that archives nothing, although the applied declaration has `backup`. */
 import { commandName } from '../../base/commands.mjs';
+import { declarationRecord } from '../access/declaration-record.js';
 import { recordFile, storeFile } from '../access/image/paths.js';
 import { readEach, type OnUnknown, type Sql } from '../access/sql.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
@@ -8,7 +9,7 @@ import { answeringServers, primaryOf, type ClusterView } from '../access/view.js
 const query = `
   select coalesce(jsonb_path_exists(case when file is json then file::jsonb end, '$.value.cluster.backup'), false)
          and (pg_stat_file('${storeFile}', true)).size is null as "isIdle"
-    from pg_read_file('${recordFile('declaration')}', true) file`;
+    from pg_read_file('${recordFile(declarationRecord.name)}', true) file`;
 
 /** Undefined without a primary, or after calling `onUnknown`. */
 export async function readIdleBackup(

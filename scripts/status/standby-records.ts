@@ -1,6 +1,7 @@
 /** What the status of a standby cluster can learn only from the records on its servers. */
 import * as z from 'zod';
 import { majority } from '../../cluster/quorum.js';
+import { declarationRecord } from '../access/declaration-record.js';
 import type { Docker } from '../access/docker.js';
 import { withExpected } from '../access/read.js';
 import { ifMajority, readServerRecords } from '../access/server-records.js';
@@ -8,8 +9,9 @@ import { siteIn } from '../access/site.js';
 import type { ClusterView } from '../access/view.js';
 import { followFactsOf } from './standby.js';
 
+/** The status must also read the declaration of a newer version. */
 const declaredServers = {
-  name: 'declaration',
+  name: declarationRecord.name,
   schema: z.object({ cluster: z.object({ nodes: z.array(z.object({ id: z.int() })) }) }),
 };
 

@@ -11,7 +11,8 @@ import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { deployedIds, deployedMarker } from '../../state/terraform-state.js';
 import { isDeployedHere, lastDeployRecord, type LastDeploy } from './last-deploy.js';
-import { declarationRecord, droppedRecord, type AppliedDeclaration } from '../shared/declaration.js';
+import { declarationRecord, type AppliedDeclaration } from '../../access/declaration-record.js';
+import { droppedRecord } from '../shared/declaration.js';
 
 export interface Standing {
   /**

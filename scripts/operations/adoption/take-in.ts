@@ -20,7 +20,7 @@ import {
   readMembers,
   type UnmanagedObject,
 } from '../checks/unmanaged.js';
-import { declarationRecord } from '../shared/declaration.js';
+import { declarationRecord } from '../../access/declaration-record.js';
 import type { Repair } from './repaired-state.js';
 
 export interface Gap {

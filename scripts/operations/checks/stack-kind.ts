@@ -10,7 +10,7 @@ import { seemsInOwnStack, stackDeploy } from '../../lib/own-stack.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { deployedIds } from '../../state/terraform-state.js';
 import { expectAnswering } from './expect-machines.js';
-import { declarationRecord } from '../shared/declaration.js';
+import { declarationRecord } from '../../access/declaration-record.js';
 
 /**
  * False if there is no such cluster. The local files decide where the servers have no declaration, or do not give it.

@@ -17,7 +17,7 @@ import { ifMajority, readServerRecords } from '../../access/server-records.js';
 import { markerIn } from '../../plan/marker.js';
 import type { TerraformPlan } from '../../plan/terraform-plan.js';
 import { listed, listObjects, type NamedObject } from '../../preflight/guards.js';
-import { declarationRecord } from '../shared/declaration.js';
+import { declarationRecord } from '../../access/declaration-record.js';
 
 /** What a state has of a cluster. */
 export interface Managed {

@@ -4,7 +4,7 @@ import { namingOf, type Naming } from '../../../cluster/client-hosts.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { readServerRecords, RecordsUnansweredError } from '../../access/server-records.js';
 import type { TlsState } from '../../state/tls-state.js';
-import { declarationRecord } from '../shared/declaration.js';
+import { declarationRecord } from '../../access/declaration-record.js';
 
 /** @param state undefined without TLS */
 export async function readNaming(

@@ -12,7 +12,7 @@ import type { Report } from '../../lib/report.js';
 import { existedAt } from '../../state/archives.js';
 import { closeRecordedArchives } from '../backups/archive-record.js';
 import { followedKeysPath, keepFollowedKey, saveFollowedKeys } from '../backups/followed-keys.js';
-import { declarationRecord } from '../shared/declaration.js';
+import { declarationRecord } from '../../access/declaration-record.js';
 import { reconcileAll } from '../reconcile/reconcile.js';
 import { followSource } from '../sites/followers.js';
 import { renewCredentials } from '../sites/inherit-secrets.js';

@@ -19,7 +19,7 @@ import { closeRecordedArchives } from '../backups/archive-record.js';
 import { awaitFirstBackup } from '../backups/first-backup.js';
 import { keepFollowedKey } from '../backups/followed-keys.js';
 import { configurePoolers } from '../clients/companions.js';
-import { declarationRecord, type AppliedDeclaration } from '../shared/declaration.js';
+import { declarationRecord, type AppliedDeclaration } from '../../access/declaration-record.js';
 import { reconcileAll, reconcileBeforeDeploy } from '../reconcile/reconcile.js';
 import { fenceIfAsked, fenceSource } from '../sites/fence.js';
 import { sendSource } from '../sites/followers.js';

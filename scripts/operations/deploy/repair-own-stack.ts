@@ -14,7 +14,7 @@ import { changeCluster } from '../entry/change-cluster.js';
 import { startStopped } from './start.js';
 import { seeLogs, waitForState } from '../shared/node-commands.js';
 import { settleUpgrade } from '../upgrade/settle.js';
-import { declarationRecord } from '../shared/declaration.js';
+import { declarationRecord } from '../../access/declaration-record.js';
 import { awaitServers } from '../reconcile/health.js';
 import { needForDeploy } from './need-for-deploy.js';
 import { reconcileAll, reconcileBeforeDeploy } from '../reconcile/reconcile.js';

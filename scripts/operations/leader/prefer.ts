@@ -10,7 +10,7 @@ import { isRefusal, messageOf, UserError } from '../../lib/errors.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { problemOf, problemsOf } from '../../status/health.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
-import { declarationRecord } from '../shared/declaration.js';
+import { declarationRecord } from '../../access/declaration-record.js';
 import type { Run } from '../shared/step.js';
 import { switchover } from './switchover.js';
 

@@ -4,7 +4,7 @@ import type { Live } from '../../access/open.js';
 import { readServerRecords } from '../../access/server-records.js';
 import { siteRecord, type Following, type Site } from '../../access/site.js';
 import { unlessRefusal } from '../../lib/errors.js';
-import { declarationRecord } from '../shared/declaration.js';
+import { declarationRecord } from '../../access/declaration-record.js';
 
 export interface RecordedStandby {
   /** As it was deployed. */

@@ -10,7 +10,7 @@ import { readServerRecords } from '../../access/server-records.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { historyAdvice, type PlannedUpgrade } from '../../plan/upgrade.js';
-import { declarationRecord } from '../shared/declaration.js';
+import { declarationRecord } from '../../access/declaration-record.js';
 import { decide, type Decision } from './decide.js';
 import { findLibrariesLeftBehind } from './extensions.js';
 import { findRoomRefusals, measureHistory } from './history.js';

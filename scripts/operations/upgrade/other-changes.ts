@@ -4,7 +4,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isActive } from '../../../cluster/hosts.js';
 import { oldestVersion, packageFor } from '../../../cluster/postgres-version.js';
 import { reportReplicasAmong } from '../../../cluster/report-replicas.js';
-import type { AppliedDeclaration } from '../shared/declaration.js';
+import type { AppliedDeclaration } from '../../access/declaration-record.js';
 
 /** @param version of this program @returns what the declaration alone is refused for */
 export function declarationRefusals(

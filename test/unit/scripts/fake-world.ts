@@ -24,7 +24,7 @@ import { InterruptedError, isRefusal } from '../../../scripts/lib/errors.js';
 import type { Report } from '../../../scripts/lib/report.js';
 import { endReading } from '../../../scripts/lib/one-reading.js';
 import { backupLines } from '../../../scripts/operations/backups/backup-settings.js';
-import { declarationRecord } from '../../../scripts/operations/shared/declaration.js';
+import { declarationRecord } from '../../../scripts/access/declaration-record.js';
 import { reconcileAll, reconcileHook } from '../../../scripts/operations/reconcile/reconcile.js';
 import { Source } from '../../../scripts/operations/sites/demotion.js';
 import { archiveOf, openArchive } from '../../../scripts/state/archives.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { programVersion } from '../../../../../base/version.mjs';
 import { recordFile, versionFile } from '../../../../../scripts/access/image/paths.js';
-import { declarationRecord } from '../../../../../scripts/operations/shared/declaration.js';
+import { declarationRecord } from '../../../../../scripts/access/declaration-record.js';
 import { repairOwnStack } from '../../../../../scripts/operations/deploy/repair-own-stack.js';
 import { isInOwnStack, refuseOwnStack } from '../../../../../scripts/operations/checks/stack-kind.js';
 import type { Context } from '../../fake-site.js';

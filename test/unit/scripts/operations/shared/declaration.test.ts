@@ -4,7 +4,7 @@ import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { declarationHash, lastingPart, type Declaration } from '../../../../../cluster/declaration.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import type { ClusterObjects, Container, Pooler } from '../../../../../scripts/access/docker.js';
-import { declarationRecord } from '../../../../../scripts/operations/shared/declaration.js';
+import { declarationRecord } from '../../../../../scripts/access/declaration-record.js';
 import { needForDeploy } from '../../../../../scripts/operations/deploy/need-for-deploy.js';
 import { changesOf } from '../../../../../scripts/plan/changes.js';
 import { readPlan } from '../../../../../scripts/plan/terraform-plan.js';
