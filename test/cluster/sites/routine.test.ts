@@ -37,18 +37,12 @@ beforeAll(async () => {
 });
 afterAll(async () => sites.close());
 
-/** Has them read the archive now, and not within 10 s. */
-async function poll(servers: readonly string[], how: 'poll' | 'survey' = 'poll'): Promise<void> {
-  const script = `echo ${how} | pgraft-node follow poll`;
-  await Promise.all(servers.map(async (server) => docker('exec', server, 'sh', '-c', script)));
-}
-
 /** Each of these servers of west gets a new commit, and has all earlier ones. */
 async function expectFollowing(note: string, some?: readonly string[]): Promise<void> {
   const servers = some ?? (await sites.servers('west'));
   await writeNote(sites, 'east', note);
   await sites.archive('east');
-  await poll(servers);
+  await sites.poll(servers);
   const expected = await sites.sql('east', allNotes);
   const answers = async () => Promise.all(servers.map(async (server) => sites.ask(server, allNotes)));
   await eventually(`west to have "${expected}"`, answers, (all) => all.every((one) => one === expected), 90_000);
@@ -162,7 +156,7 @@ it('follows a source that is restored to a time', async () => {
   await docker('volume', 'rm', `${server}-data`);
   sites.declare('east', { ...east, restoreFrom: { to } });
   await sites.app.mustDeploy();
-  await poll([sites.server('west', 'primary')], 'survey');
+  await sites.poll([sites.server('west', 'primary')], 'survey');
   await takeAdvice(/west-primary: .*pgraft-cluster follow/);
   await expectFollowing('corrected');
   expect(await sites.sql('east', allNotes)).toMatch(/ restored corrected$/);
@@ -184,7 +178,7 @@ it('takes over although its replay waits for a reader, and its poolers serve', a
   await sites.sql('east', "delete from notes where text <> 'first'");
   await sites.sql('east', 'vacuum notes');
   await sites.archive('east');
-  await poll([server]);
+  await sites.poll([server]);
   await awaitWait('RecoveryConflictSnapshot');
   await throughPooler('east', "insert into notes (text) values ('east') returning id");
 
