@@ -256,6 +256,7 @@ export interface TakeoverFacts {
 }
 
 export type Detail =
+  | 'nodes'
   | 'takeover'
   | 'isBackupIdle'
   | 'pressures'
@@ -276,8 +277,8 @@ export type Detail =
 export interface Unchecked {
   /** The field of the view that is incomplete. */
   readonly detail: Detail;
-  /** Id of the server. */
-  readonly id: number;
+  /** Id of the server. @default - it takes a majority of them */
+  readonly id?: number;
   readonly problem: string;
 }
 

@@ -62,7 +62,8 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   ]);
   // last, because its connections would count among those of the clients
   const tls = await readTlsView(docker, objects, view);
-  return { ...view, ...exporters, ...(lostServers.length > 0 && { lostServers }), ...details, tls };
+  const unchecked = [...(view.unchecked ?? []), ...(details.unchecked ?? [])];
+  return { ...view, ...exporters, ...(lostServers.length > 0 && { lostServers }), ...details, unchecked, tls };
 }
 
 /** A server that has just been waited for in vain is not waited for with each detail. */

@@ -4,7 +4,7 @@ import { majority } from '../../cluster/quorum.js';
 import { declarationRecord } from '../access/declaration-record.js';
 import type { Docker } from '../access/docker.js';
 import { withExpected } from '../access/read.js';
-import { ifMajority, readServerRecords } from '../access/server-records.js';
+import { readServerRecords, RecordsUnansweredError } from '../access/server-records.js';
 import { siteIn } from '../access/site.js';
 import type { ClusterView } from '../access/view.js';
 import { followFactsOf } from './standby.js';
@@ -23,8 +23,12 @@ export async function withStandbyRecords(docker: Docker, view: ClusterView): Pro
   const { prefix, nodes } = view;
   // reading a stopped server would start a container
   if (nodes.filter((node) => followFactsOf(node) !== undefined).length < majority(nodes.length)) return view;
-  const records = await ifMajority(readServerRecords(prefix, docker));
-  if (records === undefined) return view;
+  const records = await readServerRecords(prefix, docker).catch((error: unknown) => {
+    if (error instanceof RecordsUnansweredError) return error;
+    throw error;
+  });
+  if (records instanceof RecordsUnansweredError)
+    return { ...view, unchecked: [{ detail: 'nodes', problem: records.message }] };
   const stage = siteIn(records).promotion?.stage;
   const declared = records.get(declaredServers)?.cluster.nodes.map(({ id }) => id) ?? [];
   return {

@@ -25,7 +25,7 @@ const needs: readonly Need[] = [
 ];
 
 /** The details of the status that the list is judged by. */
-const sources: readonly Detail[] = ['missing', 'takeover'];
+const sources: readonly Detail[] = ['nodes', 'missing', 'takeover'];
 
 interface Lack extends Pick<Need, 'name' | 'refuses'> {
   readonly sentence: string;

@@ -6,6 +6,7 @@ import type { Detail, Unchecked } from '../access/view-details.js';
 
 /** `judged`: what it finds can make the cluster unhealthy. `isProgram`: docker exec reads it, and no query. */
 const details = {
+  nodes: { subject: 'whether a server is gone or a promotion has begun', judged: true, isProgram: true },
   pressures: { subject: 'WAL archiving and backlogs', judged: true },
   backups: { subject: 'the backups', judged: true },
   isBackupIdle: { subject: 'whether the declared backups are on', judged: true },
@@ -59,7 +60,7 @@ export function uncheckedProblems(view: ClusterView): string[] {
 /** All that was not checked and is not among `problems`. Pure. */
 export function uncheckedRemarks(view: ClusterView, problems: readonly string[]): string[] {
   const busy = view.nodes.filter((node) => whyBusy(node) !== undefined).map(({ id }) => id);
-  const rest = (view.unchecked ?? []).filter(({ id }) => !busy.includes(id));
+  const rest = (view.unchecked ?? []).filter(({ id }) => id === undefined || !busy.includes(id));
   return rest.map((one) => sentenceOf(view, one)).filter((line) => !problems.includes(line));
 }
 
@@ -77,8 +78,8 @@ function isJudged({ detail }: Unchecked): boolean {
 }
 
 function sentenceOf(view: ClusterView, { detail, id, problem }: Unchecked): string {
-  const container = findNode(view, id)?.container ?? `node ${id}`;
+  const who = id === undefined ? `cluster ${view.prefix}` : (findNode(view, id)?.container ?? `node ${id}`);
   const fix = `if that lasts, see ${commandName('logs')}`;
   const renewal = detail === 'verification' ? `; ${commandName('verify')} replaces a damaged record` : '';
-  return `${container}: could not check ${details[detail].subject}: ${problem}; ${fix}${renewal}`;
+  return `${who}: could not check ${details[detail].subject}: ${problem}; ${fix}${renewal}`;
 }

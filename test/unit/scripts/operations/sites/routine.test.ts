@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import * as backup from '../../../../../scripts/commands/backup.js';
 import * as backups from '../../../../../scripts/commands/backups.js';
 import * as verify from '../../../../../scripts/commands/verify.js';
+import type { Live } from '../../../../../scripts/access/open.js';
 import { readCluster } from '../../../../../scripts/access/read.js';
 import { maintain, maintainedSentence } from '../../../../../scripts/operations/leader/maintain.js';
 import { sourceRetention } from '../../../../../scripts/operations/sites/source-retention.js';
@@ -10,6 +11,7 @@ import { recordSource } from '../../../../../scripts/state/archive-source.js';
 import { problemsOf } from '../../../../../scripts/status/health.js';
 import { notYetIn } from '../../../../../scripts/status/outlook.js';
 import { readStatus } from '../../../../../scripts/status/read-status.js';
+import { takeoverLine } from '../../../../../scripts/status/takeover.js';
 import type { FakeSite } from '../../fake-site.js';
 import { backup as store } from '../../fake-world.js';
 import { followingView } from '../../status/following-view.js';
@@ -29,6 +31,23 @@ function follower(site: FakeSite, id: number) {
   if (found === undefined) throw new Error(`server ${id} follows no archive`);
   return found;
 }
+
+function withoutRecords(live: Live): Live {
+  const exec: Live['docker']['exec'] = async (container, words, options) =>
+    [...words, options.input].join(' ').includes('"$1"/*.json')
+      ? { ok: false, stdout: '', problem: 'cannot fork' }
+      : live.docker.exec(container, words, options);
+  return { ...live, docker: { ...live.docker, exec } };
+}
+
+const unreadRecords = /cluster west: could not check whether a server is gone .*cannot fork/;
+
+it('the status is not healthy while no majority gives the records', async () => {
+  const { world, west } = twoSites();
+  const view = await world.command(west, async (live) => readStatus(withoutRecords(live)));
+  expect(view && problemsOf(view)).toEqual([expect.stringMatching(unreadRecords)]);
+  expect(view && takeoverLine(view)).toBe('Ready to take over: not known');
+});
 
 it('the status names a server that is gone with its volume', async () => {
   const { world, west } = twoSites();
