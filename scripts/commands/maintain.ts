@@ -8,7 +8,7 @@ import type { Report } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
 import { changeCluster } from '../operations/entry/change-cluster.js';
 import { maintain, maintainedSentence, type RunCommand } from '../operations/leader/maintain.js';
-import { readExistingCluster } from '../access/read.js';
+import { readWholeCluster } from '../status/standby-records.js';
 import type { Live } from '../access/open.js';
 import { pickNode, type NodeView } from '../access/view.js';
 import { volumeDirectory } from '../access/image/paths.js';
@@ -70,7 +70,7 @@ export async function run(): Promise<number> {
       'maintain',
       `${commandName('maintain')} ${node ?? '--all'}`,
       async (live, tools) => {
-        const view = await readExistingCluster(live);
+        const view = await readWholeCluster(live);
         const [next, ...later] = node === undefined ? remainingServers(view, done) : [pickNode(view.nodes, node)];
         const { end } = tools.cancellation;
         if (next === undefined) return { status: 0, left: [], end };

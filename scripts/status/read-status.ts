@@ -25,7 +25,7 @@ import { readSettingDifferences } from './setting-differences.js';
 import { poolerProblems, readExporters, readPoolers } from './sidecars.js';
 import { readSlots } from './slots.js';
 import { standbyOf } from './standby.js';
-import { withStandbyRecords } from './standby-records.js';
+import { withRecordsIfFollowing } from './standby-records.js';
 import { readAll } from './unchecked.js';
 import { readUpgrade } from './upgrade.js';
 import type { Sql } from '../access/sql.js';
@@ -54,7 +54,7 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const asksAgain = !isPassive && isSlow && poolerProblems({ ...cluster, poolers: quickly }).length > 0;
   const poolers = asksAgain ? await readPoolers(docker, objects, poolersDeadlines.slow) : quickly;
   // the poolers and the exporter need a primary, which makes their logins
-  const view = isPassive ? await withStandbyRecords(docker, cluster) : { ...cluster, poolers };
+  const view = isPassive ? await withRecordsIfFollowing(docker, cluster) : { ...cluster, poolers };
   const [exporters, lostServers, details] = await Promise.all([
     readExporters(docker, isPassive ? {} : objects, view),
     readLostServers(docker, objects, view),

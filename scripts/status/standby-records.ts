@@ -1,13 +1,13 @@
-/** What the status of a standby cluster can learn only from the records on its servers. */
+/** What only the records on its servers tell of a standby cluster. */
 import * as z from 'zod';
 import { majority } from '../../cluster/quorum.js';
 import { declarationRecord } from '../access/declaration-record.js';
 import type { Docker } from '../access/docker.js';
-import { withExpected } from '../access/read.js';
+import { readExistingCluster, withExpected, type Sources } from '../access/read.js';
 import { readServerRecords, RecordsUnansweredError } from '../access/server-records.js';
 import { siteIn } from '../access/site.js';
 import type { ClusterView } from '../access/view.js';
-import { followFactsOf } from './standby.js';
+import { followFactsOf, standbyOf } from './standby.js';
 
 /** The status must also read the declaration of a newer version. */
 const declaredServers = {
@@ -15,15 +15,24 @@ const declaredServers = {
   schema: z.object({ cluster: z.object({ nodes: z.array(z.object({ id: z.int() })) }) }),
 };
 
+/** readExistingCluster() for a command that judges the servers. Not for a deploy, which declares a server before it exists. */
+export async function readWholeCluster(sources: Sources): Promise<ClusterView> {
+  return withRecordsIfFollowing(sources.docker, await readExistingCluster(sources));
+}
+
+/** Reading a stopped server would start a container, and a cluster with so few followers is not healthy anyway. */
+export async function withRecordsIfFollowing(docker: Docker, view: ClusterView): Promise<ClusterView> {
+  const followers = view.nodes.filter((node) => followFactsOf(node) !== undefined);
+  const follows = standbyOf(view) !== undefined && followers.length >= majority(view.nodes.length);
+  return follows ? withStandbyRecords(docker, view) : view;
+}
+
 /**
  * It has no Raft members, so only its declaration tells of a server that is gone with its volume. The servers show a
  * promotion only once they end their recovery.
  */
 export async function withStandbyRecords(docker: Docker, view: ClusterView): Promise<ClusterView> {
-  const { prefix, nodes } = view;
-  // reading a stopped server would start a container
-  if (nodes.filter((node) => followFactsOf(node) !== undefined).length < majority(nodes.length)) return view;
-  const records = await readServerRecords(prefix, docker).catch((error: unknown) => {
+  const records = await readServerRecords(view.prefix, docker).catch((error: unknown) => {
     if (error instanceof RecordsUnansweredError) return error;
     throw error;
   });

@@ -9,6 +9,8 @@ import type { SessionOptions } from '../access/sql.js';
 import { sentenceOf, type Verification } from '../access/verification.js';
 import type { ClusterView } from '../access/view.js';
 import { whyNoLogin } from '../status/standby.js';
+import { withStandbyRecords } from '../status/standby-records.js';
+import { uncheckedProblems } from '../status/unchecked.js';
 import { Estimate } from './estimate.js';
 import { Inspection } from './inspection.js';
 import { Jobs } from './jobs.js';
@@ -31,11 +33,13 @@ const noReplay = {
   awaitCommitsOf: async () => Promise.resolve(),
 };
 
-/** @throws AbandonedError when no server answers */
+/** @throws AbandonedError when no server answers, or it is not known which servers there should be */
 export async function verifyStandby(live: Live, options: VerifyOptions): Promise<StandbyVerification> {
   const { report, end, load } = options;
   const began = new Date().toISOString();
-  const view = await readExistingCluster(live, { askEntryPoint: false });
+  const view = await withStandbyRecords(live.docker, await readExistingCluster(live, { askEntryPoint: false }));
+  const [unknown] = uncheckedProblems(view);
+  if (unknown !== undefined) throw new AbandonedError(unknown);
   const stop = new AbortController();
   const interrupt = () => {
     stop.abort(end.reason);

@@ -30,6 +30,7 @@ import { UnreachableError } from '../../access/docker-errors.js';
 import { answeringObjects } from '../../access/docker.js';
 import { readPoolers } from '../../status/sidecars.js';
 import { standbyOf } from '../../status/standby.js';
+import { readWholeCluster } from '../../status/standby-records.js';
 import { expectNoShutdown, reboot } from '../machines/reboot.js';
 
 const deadlines = { clients: 10_000, caughtUp: 60_000, pooler: 5_000, machine: 900_000 };
@@ -92,7 +93,7 @@ class Maintenance {
   }
 
   async begin(): Promise<NodeView> {
-    const view = await readExistingCluster(this.live);
+    const view = await readWholeCluster(this.live);
     if (this.live.sql === undefined) {
       throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
     }
@@ -123,7 +124,7 @@ class Maintenance {
       await this.#catchUp(node);
     }
     // the cluster may have changed since the first check
-    expectCanStop(await readExistingCluster(this.live), node);
+    expectCanStop(await readWholeCluster(this.live), node);
   }
 
   async perform(node: NodeView): Promise<Maintained> {

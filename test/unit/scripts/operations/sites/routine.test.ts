@@ -12,6 +12,8 @@ import { problemsOf } from '../../../../../scripts/status/health.js';
 import { notYetIn } from '../../../../../scripts/status/outlook.js';
 import { readStatus } from '../../../../../scripts/status/read-status.js';
 import { takeoverLine } from '../../../../../scripts/status/takeover.js';
+import { loadOf } from '../../../../../scripts/verify/load.js';
+import { verifyStandby } from '../../../../../scripts/verify/verify-standby.js';
 import type { FakeSite } from '../../fake-site.js';
 import { backup as store } from '../../fake-world.js';
 import { followingView } from '../../status/following-view.js';
@@ -59,14 +61,14 @@ it('the status names a server that is gone with its volume', async () => {
 });
 
 describe('maintain', () => {
-  async function maintainFirst({ world, west }: TwoSites) {
+  async function maintainFirst({ world, west }: TwoSites, through = (live: Live) => live) {
     const seen: string[] = [];
     const run = async () => {
       seen.push(...west.servers.map(({ condition }) => condition));
       return Promise.resolve(0);
     };
     const options = { node: 'primary', command: ['patch'], run, report: world.report };
-    return { seen, maintained: await world.command(west, async (live) => maintain(live, options)) };
+    return { seen, maintained: await world.command(west, async (live) => maintain(through(live), options)) };
   }
 
   function idleSites(...context: Parameters<typeof twoSites>): TwoSites {
@@ -103,6 +105,19 @@ describe('maintain', () => {
     const sites = idleSites();
     follower(sites.west, 2).problem = 'the archive cannot be read';
     await expect(maintainFirst(sites)).rejects.toThrow(/not healthy: west-replica1: the archive cannot be read/);
+    expect(sites.world.changes).toEqual([]);
+  });
+
+  it('refuses while another server is gone with its volume', async () => {
+    const sites = idleSites();
+    Object.assign(sites.west, { servers: sites.west.servers.slice(0, 2) });
+    await expect(maintainFirst(sites)).rejects.toThrow(/not healthy: west-replica2: the container is missing/);
+    expect(sites.world.changes).toEqual([]);
+  });
+
+  it('refuses while no majority gives the records', async () => {
+    const sites = idleSites();
+    await expect(maintainFirst(sites, withoutRecords)).rejects.toThrow(unreadRecords);
     expect(sites.world.changes).toEqual([]);
   });
 
@@ -192,12 +207,20 @@ describe('verify', () => {
 
   it.each<[string, (sites: TwoSites) => unknown]>([
     ['is down', ({ west }) => (west.server(1).condition = 'stopped')],
+    ['is gone with its volume', ({ west }) => Object.assign(west, { servers: west.servers.slice(1) })],
     ['fails to read its files', ({ world }) => world.fail(/west 1 .*pg_basebackup/)],
   ])('is incomplete if a server %s', async (_, arrange) => {
     const sites = twoSites();
     arrange(sites);
     const { status, output } = await type(sites, verify);
     expect([status, output]).toEqual([3, expect.stringMatching(/not all could be checked on west-primary$/)]);
+  });
+
+  it('is abandoned while no majority gives the records', async () => {
+    const { world, west } = twoSites();
+    const options = { report: world.report, end: new AbortController().signal, load: loadOf({}) };
+    const verifying = world.command(west, async (live) => verifyStandby(withoutRecords(live), options));
+    await expect(verifying).rejects.toThrow(unreadRecords);
   });
 });
 
