@@ -1,7 +1,8 @@
 /** A change of a role or a database in words. Pure. */
 import { connectGroup, shownName } from '../../cluster/catalog.js';
+import { someOf } from '../preflight/findings.js';
 import type { Change } from './changes.js';
-import { foundName, namesOf } from './found-names.js';
+import { foundName, mostNames } from './found-names.js';
 import { attributeWords } from './statements.js';
 
 /** Undefined for a change that only serves another one, which is described. */
@@ -76,9 +77,10 @@ export const keepingATable =
 export function describeRegrant(change: Change): string | undefined {
   if ((change.kind !== 'share-tables' && change.kind !== 'share-rows') || change.regranted === undefined)
     return undefined;
-  const objects = namesOf(change.regranted, ({ schema, relation }) =>
+  const { first, number } = change.regranted;
+  const names = first.map(({ schema, relation }) =>
     relation === null ? `schema ${foundName(schema)}` : `${foundName(schema)}.${foundName(relation)}`,
   );
   const [who, verb] = change.kind === 'share-tables' ? ['readers', 'read'] : ['writers', 'write'];
-  return `lets the ${who} of ${shownName(change.database)} ${verb} ${objects}`;
+  return `lets the ${who} of ${shownName(change.database)} ${verb} ${someOf(names, mostNames, number)}`;
 }

@@ -15,9 +15,3 @@ export function foundName(name: string): string {
   const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return shownName(name).replaceAll(/[\p{C}\p{Zl}\p{Zp}<[`@]/gu, (found) => found.split('').map(escaped).join(''));
 }
-
-/** `a, b`, or `a, b and 7 more`. */
-export function namesOf<T>({ number, first }: Some<T>, nameOf: (one: T) => string): string {
-  const rest = number - first.length;
-  return `${first.map(nameOf).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
-}

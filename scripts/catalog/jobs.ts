@@ -5,7 +5,8 @@ import { escapeIdentifier as quoted } from '../access/sql.js';
 import { messageOf } from '../lib/errors.js';
 import type { Change } from './changes.js';
 import type { Existing } from './existing.js';
-import { foundName, mostNames, namesOf } from './found-names.js';
+import { someOf } from '../preflight/findings.js';
+import { foundName, mostNames } from './found-names.js';
 import { inEachDatabase, type Query } from './session.js';
 
 interface Job {
@@ -113,8 +114,7 @@ const longestProblem = 120;
 
 /** What locking `roles` stops, and what is not known of that. @param jobs undefined if no server was asked */
 export function describeJobs(roles: readonly string[], jobs: Jobs | undefined): string[] {
-  const named = <T>(all: readonly T[], nameOf: (one: T) => string) =>
-    namesOf({ number: all.length, first: all.slice(0, mostNames) }, nameOf);
+  const named = <T>(all: readonly T[], nameOf: (one: T) => string) => someOf(all.map(nameOf), mostNames);
   if (roles.length === 0) return [];
   const unknown = `login: false stops any job or background worker of ${named(roles, shownName)}, and those`;
   if (jobs === undefined) return [`${unknown} were not read`];

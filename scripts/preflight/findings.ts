@@ -14,10 +14,8 @@ export function merged(...parts: readonly Partial<Findings>[]): Findings {
   return { refusals: all('refusals'), unchecked: all('unchecked'), unanswered: all('unanswered') };
 }
 
-const shown = 5;
-
-/** `a, b, c, d, e and 7 more`. */
-export function someOf(items: readonly string[]): string {
-  const more = items.length > shown ? ` and ${items.length - shown} more` : '';
+/** `a, b, c, d, e and 7 more`. @param total of all, if `items` are only the first */
+export function someOf(items: readonly string[], shown = 5, total = items.length): string {
+  const more = total > shown ? ` and ${total - shown} more` : '';
   return `${items.slice(0, shown).join(', ')}${more}`;
 }
