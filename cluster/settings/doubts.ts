@@ -7,11 +7,11 @@ import { repeatedNames } from './postgres.js';
 /** Each has the value, the cause and the fix. */
 export function doubtsOf({ allowFrom, roles = {} }: CatalogSettings): string[] {
   return [
-    ...addressDoubts('allowFrom', allowFrom),
+    ...addressDoubts(allowFrom),
     ...Object.entries(roles).flatMap(([name, role]) => {
       const own = `of role ${JSON.stringify(name)}`;
       return [
-        ...addressDoubts(`allowFrom ${own}`, role.allowFrom),
+        ...addressDoubts(role.allowFrom, name),
         ...repeatedNames(role.settings ?? {}).map(
           ({ name: later, first }) =>
             `settings ${own} has ${first} and ${later}, which are one setting, so only the later value counts; keep one of them`,
@@ -22,7 +22,8 @@ export function doubtsOf({ allowFrom, roles = {} }: CatalogSettings): string[] {
 }
 
 /** In bindAddress, 0.0.0.0 and :: mean every address. With a length, as in 0.0.0.0/32, the user has said which is meant. */
-function addressDoubts(setting: string, ranges: readonly string[] = []): string[] {
+export function addressDoubts(ranges: readonly string[] = [], role?: string): string[] {
+  const setting = role === undefined ? 'allowFrom' : `allowFrom of role ${JSON.stringify(role)}`;
   return ranges
     .filter((range) => isIP(range) !== 0 && covers(['0.0.0.0', '::'], [range]))
     .map(

@@ -2,6 +2,7 @@
 import { poolersRefuse, rangesOf, type AccessPolicy } from '../../cluster/access.js';
 import { covers, shownRanges } from '../../cluster/address-ranges.js';
 import { shownName } from '../../cluster/catalog.js';
+import { addressDoubts } from '../../cluster/settings/doubts.js';
 import { listSome } from './format.js';
 
 export interface AccessSide {
@@ -67,8 +68,20 @@ export function reviewAccess({ before, after, created, hasHosts }: AccessChange)
         ? ["With poolers, the servers admit the roles that those serve from every program on the cluster's machines."]
         : []),
     ],
-    remarks: unaffected.length > 0 ? [`${refusal(unaffected)}.`] : [],
+    remarks: [
+      ...doubtsIn(after).filter((doubt) => !doubtsIn(before).includes(doubt)),
+      ...(unaffected.length > 0 ? [`${refusal(unaffected)}.`] : []),
+    ],
   };
+}
+
+/** A plan has 0.0.0.0/32 also for 0.0.0.0. The user may have meant that, so only the change that brings it is remarked on. */
+function doubtsIn({ policy }: AccessSide): string[] {
+  const bare = (ranges: readonly string[] = []) => ranges.map((range) => shownRanges([range]));
+  return [
+    ...addressDoubts(bare(policy.allowFrom)),
+    ...policy.roles.flatMap(({ name, allowFrom }) => addressDoubts(bare(allowFrom), name)),
+  ].map((doubt) => `Warning: ${doubt}.`);
 }
 
 function sentence(parts: readonly string[], around: (list: string) => string): string[] {

@@ -105,7 +105,8 @@ export function review(input: ReviewInput): Review {
             ...standbyRemarks(input, facts),
             ...delayRemarks(input, facts),
           ]),
-      ...(catalog?.remarks ?? []),
+      // the settings of a standalone cluster give the same doubts
+      ...(catalog?.remarks ?? []).filter((remark) => !remarks.includes(remark)),
       ...(changes.any ? [] : [...silenceSentences(input), ...idleRemarks(facts)]),
       ...(input.restore?.acts === false ? ['restoreFrom does nothing, because the cluster has data.'] : []),
       ...markerRemarks(input),

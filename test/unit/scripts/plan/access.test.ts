@@ -33,6 +33,16 @@ describe('the review of allowFrom', () => {
     expect(review({ allowFrom: office }, { allowFrom: ['10.1.0.0/17', '10.1.128.0/17'] })).toEqual(nothing);
   });
 
+  it('says that 0.0.0.0 admits nobody, in the change that brings it', () => {
+    const nobody = { allowFrom: ['0.0.0.0'], roles: { web: { allowFrom: ['::', ...desk] } } };
+    expect(review({}, nobody).remarks).toEqual([
+      expect.stringMatching(/^Warning: allowFrom has 0\.0\.0\.0, .*admits nobody; write 0\.0\.0\.0\/0 /),
+      expect.stringMatching(/^Warning: allowFrom of role "web" has ::, .*write ::\/0 /),
+    ]);
+    expect(review(nobody, { ...nobody, allowFrom: ['0.0.0.0', ...office] }).remarks).toEqual([]);
+    expect(review({}, { allowFrom: ['0.0.0.0/0'] }).remarks).toEqual([]);
+  });
+
   it('warns of a new role only if it gets addresses beyond the default', () => {
     const withNew = (allowFrom: string[]) =>
       review({ allowFrom: office }, { allowFrom: office, roles: { web: { allowFrom } } }, { created: ['web'] });
