@@ -10,3 +10,8 @@ export function blockIn(path: string, heading: string, language = 'console'): st
   if (block === undefined) throw new Error(`${path} has no ${language} block under "${heading}"`);
   return block.replaceAll(/^\$ /gm, '');
 }
+
+/** npx would take a second to find the program, and ask the registry if it does not. @param program a command line */
+export function withProgram(block: string, program: string): string {
+  return block.replaceAll('npx pgraft-cluster', program);
+}
