@@ -1,6 +1,7 @@
 /** Somebody with a checkout of their own, who types commands for a cluster on test hosts. */
 import { readFileSync } from 'node:fs';
 import { ClusterProject, type Context } from '../support/cluster-project.js';
+import { withProgram } from '../support/page-blocks.js';
 import { run, type Ended, type RunOptions } from '../support/shell.js';
 import type { Rig, TestHost } from './rig.js';
 
@@ -71,7 +72,8 @@ export class Operator {
 
   /** Commands of the manual, with the test's prefix. @throws Error with their output when one fails */
   async type(script: string): Promise<void> {
-    succeeded(await this.run(['bash', '-ec', script.replaceAll(/(?<!\.)\bpgraft\b/g, this.prefix)]));
+    const typed = withProgram(script, 'node pgraft_cluster.mjs');
+    succeeded(await this.run(['bash', '-ec', typed.replaceAll(/(?<!\.)\bpgraft\b/g, this.prefix)]));
   }
 
   /** What the servers that can be asked have said last. */

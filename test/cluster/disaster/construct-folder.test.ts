@@ -62,10 +62,10 @@ it('comes back on an empty machine whose state has survived, where only plain cd
   const { stdout } = await app.command(['plan', '--from', 'plan.json']);
   expect(stdout).toContain(`**Dangerous**: restores cluster ${app.prefix} with 1 server from archive ${app.prefix}-`);
   expect(stdout).toContain('restoreFrom is left from an earlier deploy');
-  const stopped = await app.command(['deploy']);
+  const stopped = await site.type('A construct');
   expect(stopped.status, stopped.output).toBe(3);
   expect(await app.servers()).toEqual({});
-  const deployed = await site.type('A construct');
+  const deployed = await run('npx', ['cdktf', 'deploy', '--auto-approve'], { cwd: app.directory, env: app.env });
   expect(deployed.status, deployed.output).toBe(0);
   expect(await askInside(app, url, count)).toBe('300');
   expect(await credentialsUrl(app)).toBe(url);

@@ -1,11 +1,20 @@
 /** A machine that can be lost, what is kept elsewhere, and docs/guide/disaster-recovery.md to type on the next one. */
 import { createHash } from 'node:crypto';
-import { chownSync, copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import {
+  chownSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pg from 'pg';
 import { removeObjectsWith } from '../../support/docker-objects.js';
-import { blockIn } from '../../support/page-blocks.js';
+import { blockIn, withProgram } from '../../support/page-blocks.js';
 import { docker, run, type Ended } from '../../support/shell.js';
 
 export function blockOf(heading: string, language?: string): string {
@@ -38,11 +47,13 @@ export class Site {
     const script = headings
       .map((heading) => blockOf(heading))
       .join('')
-      .replaceAll(/(?<!\.)\bpgraft\b/g, this.prefix)
+      .replaceAll(/(?<!\.)\bpgraft\b(?!-cluster)/g, this.prefix)
       .replaceAll('/media/safe/backups.json', this.keys)
       .replaceAll('/srv/backups', this.folder)
       .replaceAll('sudo ', '');
-    return this.shell(`set -e\n${script}`);
+    const installed = join('node_modules', 'pgraft-cluster');
+    const root = existsSync(join(this.directory, installed)) ? installed : '.';
+    return this.shell(`set -e\n${withProgram(script, `node ${root}/pgraft_cluster.mjs`)}`);
   }
 
   file(name: string): string {
