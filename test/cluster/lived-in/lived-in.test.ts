@@ -11,7 +11,7 @@ import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { expectWhole } from '../../support/lived-in/check.js';
 import { fillLivedIn, propertiesSql } from '../../support/lived-in/contents.js';
 import { pinned, wholeProps } from '../../support/lived-in/declaration.js';
-import { blockIn } from '../../support/page-blocks.js';
+import { blockIn, withProgram } from '../../support/page-blocks.js';
 import { docker, run } from '../../support/shell.js';
 import { TwoSites, type SiteName } from '../sites/two-sites.js';
 import { ensureLivedInImage, PlainServer } from './plain-server.js';
@@ -42,10 +42,8 @@ async function type(page: string, headings: readonly string[], names: Record<str
   const script = Object.entries(names)
     .reduce(
       (text, [name, value]) => text.replaceAll(name, value),
-      headings.map((heading) => blockIn(page, heading, 'sh')).join('\n'),
+      withProgram(headings.map((heading) => blockIn(page, heading, 'sh')).join('\n'), command),
     )
-    .replaceAll(/npm run (?:-s )?(\S+) --/g, `${command} $1`)
-    .replaceAll('npm start', `${command} start`)
     .replace('search_path = public;', 'search_path = public, util;');
   const { env, directory } = sites.app;
   const own = { PATH: [tools, env['PATH']].join(delimiter), PGRAFT_PREFIX: sites.prefix(serving) };

@@ -11,7 +11,7 @@ import {
   packages,
   watchfulCode,
 } from '../../support/extended-database.js';
-import { blockIn } from '../../support/page-blocks.js';
+import { blockIn, withProgram } from '../../support/page-blocks.js';
 import { docker, dockerLines, mustRun, run } from '../../support/shell.js';
 
 const deadline = 10 * 60_000;
@@ -49,7 +49,7 @@ async function type(page: string, headings: readonly string[], edit = (script: s
   const script = edit(headings.map((heading) => blockIn(page, heading, 'sh')).join('\n'));
   const env = { PATH: [tools, process.env['PATH']].join(delimiter) };
   // as ClusterProject.start(): the setup would rebuild what other tests use
-  const typed = script.replace(/^npm start$/m, 'node scripts/run.mjs start');
+  const typed = withProgram(script, 'node scripts/run.mjs');
   const { status, output } = await project.run('bash', ['-e', '-c', typed], { env, deadline });
   expect(status, output).toBe(0);
   return output;

@@ -6,7 +6,7 @@ import { condaEnvironment } from '../../support/conda.js';
 import { byDepth } from '../../support/depth.js';
 import { eventually } from '../../support/eventually.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
-import { blockIn } from '../../support/page-blocks.js';
+import { blockIn, withProgram } from '../../support/page-blocks.js';
 import { docker, mustRun, type Ended } from '../../support/shell.js';
 import { OldServer } from './old-server.js';
 
@@ -52,7 +52,7 @@ async function type(database: string, heading: string): Promise<Ended> {
     .replace(/^OLD=.*/m, `OLD='${old.url()}'`)
     .replaceAll(/(dbname=|--database )shop/g, `$1${database}`);
   const env = { PATH: [tools, process.env['PATH']].join(delimiter) };
-  return project.run('bash', ['-e', '-c', script], { env });
+  return project.run('bash', ['-e', '-c', withProgram(script, 'node scripts/run.mjs')], { env });
 }
 
 async function mustType(database: string, heading: string): Promise<string> {
