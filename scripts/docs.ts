@@ -1,4 +1,4 @@
-/** npm run docs: generates the settings page and the construct's props from cluster/settings/schema.ts, and the table of modes. */
+/** npm run docs: generates the settings page and the construct's props from cluster/settings/schema.ts, the table of modes and the list of exports. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -6,17 +6,23 @@ import prettier from 'prettier';
 import { settingsPage } from '../cluster/settings/page.js';
 import { propsSource } from '../cluster/settings/props-source.js';
 import { main } from './lib/command.js';
+import { withExportsList } from './lib/exports-list.js';
 import { projectDirectory } from './lib/paths.js';
 import { withModesTable } from './operations/entry/modes-table.js';
 
-new Command('docs').description('Generate the settings page, the props and the table of modes.').parse();
+new Command('docs')
+  .description('Generate the settings page, the props, the table of modes and the list of exports.')
+  .parse();
 
 const commandsPage = 'docs/reference/commands.md';
+const packagePage = 'docs/reference/package.md';
+const read = (file: string) => readFileSync(join(projectDirectory, file), 'utf8');
 
 const generated = {
   'docs/reference/settings.md': settingsPage,
   'constructs/setting-props.ts': propsSource,
-  [commandsPage]: () => withModesTable(readFileSync(join(projectDirectory, commandsPage), 'utf8')),
+  [commandsPage]: () => withModesTable(read(commandsPage)),
+  [packagePage]: () => withExportsList(read(packagePage), read('index.ts')),
 };
 
 await main(async () => {

@@ -1,0 +1,20 @@
+/** Generates the list of exports in docs/reference/package.md. Pure. */
+const begin = '<!-- generated from index.ts -->';
+
+/** `page` with the current list as the paragraph after its marker. @param index the text of index.ts */
+export function withExportsList(page: string, index: string): string {
+  const [before = '', after] = page.split(begin);
+  if (after === undefined) throw new Error(`the page lacks the line ${begin}`);
+  const names = exportedNames(index).map((name) => `\`${name}\``);
+  return `${before}${begin}\n\n${names.join(', ')}.\n${after.replace(/^\s*(.+\n)*/, '')}`;
+}
+
+function exportedNames(index: string): string[] {
+  const statements = [...index.matchAll(/^export (?:(?:type )?\{([^}]*)\})?.*/gm)];
+  return statements
+    .flatMap(([statement, names]) => {
+      if (names === undefined) throw new Error(`cannot list the exports of "${statement}"; name them in braces`);
+      return [...names.matchAll(/\w+(?=\s*(?:,|$))/g)].map(([name]) => name);
+    })
+    .sort();
+}
