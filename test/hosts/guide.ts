@@ -1,19 +1,20 @@
-/** docs/guide/production.md, with the addresses of a rig. */
+/** The steps of docs/guide/production.md and operate.md, with the addresses of a rig. */
 import { blockIn } from '../support/page-blocks.js';
 import type { TestHost } from './rig.js';
 import { operatorAddress } from './rig/network.js';
 
-export function blockOf(heading: string, language?: string): string {
-  return blockIn('guide/production.md', heading, language);
+/** The commands under a heading of operate.md. */
+export function blockOf(heading: string): string {
+  return blockIn('guide/operate.md', heading);
 }
 
-/** Loads its firewall, which admits `hosts` to each other. @param ports by those of the page @param on where it is loaded */
+/** Loads the firewall, which admits `hosts` to each other. @param ports by those of the page @param on where it is loaded */
 export async function closePorts(
   hosts: readonly TestHost[],
   ports: Readonly<Record<number, number>> = {},
   on = hosts,
 ): Promise<void> {
-  const rules = blockOf('2. Close the ports', 'nft')
+  const rules = blockIn('guide/production.md', '2. Close the ports', 'nft')
     .replace('10.0.0.1, 10.0.0.2, 10.0.0.3', hosts.map(({ address }) => address).join(', '))
     .replace('10.0.1.0/24', operatorAddress)
     .replaceAll(/\b\d{4}\b/g, (port) => String(ports[Number(port)] ?? port));

@@ -4,13 +4,16 @@ import { commandModes } from './command-modes.js';
 
 const begin = '<!-- generated from scripts/operations/entry/command-modes.ts -->';
 
-/** `page` with the current table after its marker. */
+/** `page` with the current table after its marker. Commands that are refused in the same modes share a row. */
 export function withModesTable(page: string): string {
-  const rows = Object.entries(commandModes)
-    // only `promote` starts it
-    .filter(([name]) => name !== 'demote')
-    .map(([name, rules]) => [`\`${name}\``, ...modes.map((mode) => (rules[mode] === 'run' ? 'runs' : '**refuses**'))]);
-  const head = ['command', ...modes];
+  const groups = new Map<string, string[]>();
+  for (const [name, rules] of Object.entries(commandModes)) {
+    const refusedIn = modes.filter((mode) => rules[mode] !== 'run').join(', ');
+    // only `promote` starts `demote`
+    if (refusedIn !== '' && name !== 'demote') groups.set(refusedIn, [...(groups.get(refusedIn) ?? []), `\`${name}\``]);
+  }
+  const rows = [...groups].map(([refusedIn, names]) => [names.join(', '), refusedIn]);
+  const head = ['commands', 'refused while the cluster is'];
   const table = [head, head.map(() => '-'), ...rows].map((cells) => `| ${cells.join(' | ')} |\n`).join('');
   const [before = '', after] = page.split(begin);
   if (after === undefined) throw new Error(`the page lacks the line ${begin}`);
