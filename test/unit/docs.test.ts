@@ -18,14 +18,16 @@ function filesIn(folder: string): string[] {
 const read = (file: string) => readFileSync(join(root, file), 'utf8');
 const prose = (file: string) => read(file).replace(/^ *```[^]*?^ *```/gm, '');
 
-/** The anchors that GitHub gives to the headings of a page. */
+/** The anchors that GitHub gives to the headings of a page, and those that keep a former heading's links working. */
 function anchorsOf(page: string): string[] {
-  return [...prose(page).matchAll(/^#+ (.*)/gm)].map(([, heading = '']) =>
+  const kept = prose(page).match(/(?<=^<a id=")[\w-]+/gm) ?? [];
+  const headings = [...prose(page).matchAll(/^#+ (.*)/gm)].map(([, heading = '']) =>
     heading
       .toLowerCase()
       .replace(/[^\w -]/g, '')
       .replaceAll(' ', '-'),
   );
+  return [...headings, ...kept];
 }
 
 function exists(target: string): boolean {
