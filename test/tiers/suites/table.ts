@@ -1,6 +1,6 @@
 /**
  * What a release has to pass beside `.ci/run`. Each suite is a choice of nightly tests, which it runs at the small
- * depth. It may take 50 minutes on two cores, and all of them five hours. Patterns are those of tiers.ts.
+ * depth. It is sized by estimate to at most 50 minutes on two idle cores. Patterns are those of tiers.ts.
  */
 import { inside, matching } from '../tiers.js';
 

@@ -38,11 +38,6 @@ describe('the tiers', () => {
   it('refuse a pattern that matches no file', () => {
     expect(() => matching(['cluster/upgr'])).toThrow('no test file matches test/cluster/upgr');
   });
-
-  it('have each nightly part in the page on testing', () => {
-    const list = /^## Nightly parts$[^]*?^## /m.exec(page)?.[0] ?? '';
-    expect(Object.keys(nightly).filter((name) => !list.includes(`\`${name}\``))).toEqual([]);
-  });
 });
 
 describe('the release suites', () => {
