@@ -1,19 +1,16 @@
 /** The cluster that benchmarks measure: this project, used as a user does, under a prefix and on ports of its own. */
-import { readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
 import type { ProcessPromise } from 'zx/core';
 import { imageTag } from '../cluster/image-tag.js';
 import { projectEnvironment } from '../cluster/settings/load.js';
-import { stateDirectory } from '../cluster/state-path.js';
-import { backupsVolume, clusterLabel } from '../cluster/topology.js';
-import { archivesPath } from '../scripts/state/archives.js';
+import { clusterLabel } from '../cluster/topology.js';
 import { messageOf } from '../scripts/lib/errors.js';
-import { clusterDirectory, projectDirectory, writePrivateFile } from '../scripts/lib/paths.js';
+import { clusterDirectory, projectDirectory } from '../scripts/lib/paths.js';
 import { outcomeOf, type Shell } from '../scripts/lib/shell.js';
 
 const prefix = 'pgbench-cl';
 const ports = { PGRAFT_POSTGRES_PORT: '18300', PGRAFT_RAFT_PORT: '18340' };
-/** Milliseconds for one command; the first may build the image, and a restore copies gigabytes. */
+/** Milliseconds for one command; the first may build the image. */
 const limit = 30 * 60_000;
 
 export class BenchCluster {
@@ -22,54 +19,14 @@ export class BenchCluster {
 
   constructor(private readonly $: Shell) {}
 
-  /** `npm start`, with what setup.mjs looks for. @returns seconds */
-  async npmStart(nodes: number): Promise<number> {
-    return this.#timed(nodes, ['npm', 'start']);
-  }
-
-  /** What `npm start` runs after setup.mjs: deploy, then the status. @returns seconds until every server is healthy */
-  async start(nodes: number, settings: Readonly<Record<string, string>> = {}): Promise<number> {
-    return this.#timed(nodes, ['node', 'scripts/run.mjs', 'start'], settings);
-  }
-
-  /** The text of backups.json. */
-  readKeys(): string {
-    return readFileSync(archivesPath(prefix), 'utf8');
-  }
-
-  /** Puts backups.json back, and runs `npm run restore` under the cluster's own name. @returns seconds */
-  async recoverFromDisaster(nodes: number, keys: string, settings: Readonly<Record<string, string>>): Promise<number> {
-    writePrivateFile(archivesPath(prefix), keys);
-    // the store has the archives that earlier runs began
-    const [{ name }] = JSON.parse(keys) as [{ name: string }];
-    const restore = ['restore', '--to', 'latest', '--from', name, '--as', prefix];
-    return this.#timed(nodes, ['node', 'scripts/run.mjs', ...restore], settings);
-  }
-
-  /** A destroy keeps them. */
-  async removeBackups(): Promise<void> {
-    await this.docker('volume', 'rm', '--force', backupsVolume(prefix));
+  /** What `npm start` runs after setup.mjs: deploy, then the status. */
+  async start(nodes: number, settings: Readonly<Record<string, string>>): Promise<void> {
+    await this.#run(['start'], { PGRAFT_NODES: String(nodes), ...settings });
   }
 
   /** Standard output of `npm run <command>`. */
   async npm(...command: string[]): Promise<string> {
-    return this.#command(['node', 'scripts/run.mjs', ...command], { PGRAFT_PREFIX: prefix, ...ports });
-  }
-
-  /** `npx cdktf deploy '*'`. @returns seconds */
-  async deploy(nodes: number): Promise<number> {
-    const output = join(stateDirectory(prefix), 'cdktf.out');
-    return this.#timed(nodes, ['node_modules/.bin/cdktf', 'deploy', '*', '--auto-approve', '--output', output]);
-  }
-
-  /** `npm run plan`, which must find nothing to do. @returns seconds */
-  async plan(nodes: number): Promise<number> {
-    return this.#timed(nodes, ['npm', 'run', 'plan']);
-  }
-
-  /** `npm run destroy`. @returns seconds */
-  async destroy(nodes: number): Promise<number> {
-    return this.#timed(nodes, ['node', 'scripts/run.mjs', 'destroy', '--yes']);
+    return this.#run(command);
   }
 
   /** Tag of the image of this checkout, built when it is missing. */
@@ -85,14 +42,9 @@ export class BenchCluster {
     return this.#command(['docker', ...args]);
   }
 
-  /** How much a container has logged, in bytes. */
-  async logBytes(container: string): Promise<number> {
-    return Number(await this.#command(['sh', '-c', 'docker logs "$1" 2>&1 | wc -c', 'sh', container]));
-  }
-
-  /** Names of the containers, or what another Docker template gives of each. */
-  async containers(template = '{{.Names}}'): Promise<string[]> {
-    return this.#list(['ps', '--all', '--format', template]);
+  /** Names of the containers. */
+  async containers(): Promise<string[]> {
+    return this.#list(['ps', '--all', '--format', '{{.Names}}']);
   }
 
   /** Stop what runs; whatever is begun afterwards is refused, until `release`. */
@@ -111,7 +63,7 @@ export class BenchCluster {
   async remove(): Promise<void> {
     let problem = 'it said that it had removed everything';
     if (await this.#exists()) {
-      await this.destroy(9).catch((error: unknown) => {
+      await this.#run(['destroy', '--yes'], { PGRAFT_NODES: '9' }).catch((error: unknown) => {
         problem = messageOf(error);
       });
     }
@@ -121,14 +73,8 @@ export class BenchCluster {
     if (failed) throw new Error(`npm run destroy left objects of ${prefix} behind (now removed): ${problem}`);
   }
 
-  async #timed(
-    nodes: number,
-    command: readonly string[],
-    settings: Readonly<Record<string, string>> = {},
-  ): Promise<number> {
-    const start = performance.now();
-    await this.#command(command, { PGRAFT_PREFIX: prefix, PGRAFT_NODES: String(nodes), ...ports, ...settings });
-    return (performance.now() - start) / 1000;
+  async #run(command: readonly string[], settings: Readonly<Record<string, string>> = {}): Promise<string> {
+    return this.#command(['node', 'scripts/run.mjs', ...command], { PGRAFT_PREFIX: prefix, ...ports, ...settings });
   }
 
   async #command(command: readonly string[], own: Readonly<Record<string, string>> = {}): Promise<string> {

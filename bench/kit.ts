@@ -12,7 +12,7 @@ export interface Limits {
 export interface Series {
   /** What the values are, such as "deploy of 3 servers". */
   readonly what: string;
-  readonly unit: 's' | 'ms' | 'µs' | 'MB' | '% of a core' | 'rows' | 'tps' | '×' | 'count';
+  readonly unit: 's' | 'ms' | 'MB' | 'rows' | 'tps' | '×' | 'count';
   /** What no value may exceed, or what the median and the p99 may not. @default - none is promised */
   readonly limit?: number | Limits;
   readonly values: readonly number[];
@@ -25,12 +25,8 @@ export interface Tools {
   readonly runs: number;
   /** Of a benchmark with cases: those to measure. @default - all */
   readonly only?: readonly string[];
-  /** How long what takes its time shall take. @default - as long as the benchmark says */
-  readonly minutes?: number;
   /** Where a picture is to be written. @default - where the benchmark says */
   readonly svg?: string;
-  /** A revision of git to compare this checkout with. @default - the one that the benchmark says */
-  readonly beside?: string;
   /** Factor on the amount of data and work. @default 1 */
   readonly size?: number;
   /** Aborted when the person interrupts. */
@@ -40,7 +36,7 @@ export interface Tools {
 }
 
 /** Options that say nothing to most benchmarks. */
-export type Heeded = 'minutes' | 'svg' | 'beside' | 'size';
+export type Heeded = 'svg' | 'size';
 
 export interface Benchmark {
   readonly name: string;

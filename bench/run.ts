@@ -17,30 +17,15 @@ const command = new Command('bench')
   .option('--list', 'name the benchmarks and run none')
   .option('--runs <n>', 'how often to measure each', positive)
   .option('--only <cases>', 'of a benchmark with cases, such as outage: these only, with commas between', words)
-  .option(
-    '--minutes <m>',
-    'of false-failover and hosts-delay: how long each case lasts; of throughput: each turn; of idle: how long it looks',
-    minutes,
-  )
   .option('--svg <file>', 'of timeline: where to write the picture')
-  .option(
-    '--beside <revision>',
-    'of everyday, requests, revisions and throughput: the revision to compare this checkout with',
-  )
-  .option(
-    '--size <factor>',
-    'of loads: how much data and work, where 1 is 2.5 million rows; of disaster: gigabytes',
-    size,
-  )
+  .option('--size <factor>', 'of loads: how much data and work, where 1 is 2.5 million rows', size)
   .option('--json', 'print JSON with every value, not a table')
   .parse();
 const options = command.opts<{
   list?: boolean;
   runs?: number;
   only?: string[];
-  minutes?: number;
   svg?: string;
-  beside?: string;
   size?: number;
   json?: boolean;
 }>();
@@ -48,7 +33,7 @@ const options = command.opts<{
 await main(async () => {
   const chosen = chooseBenchmarks(benchmarks, command.args);
   checkCases(chosen, options.only);
-  const given = (['minutes', 'svg', 'beside', 'size'] as const).filter((option) => options[option] !== undefined);
+  const given = (['svg', 'size'] as const).filter((option) => options[option] !== undefined);
   checkHeeded(chosen, given, benchmarks);
   if (options.list === true) {
     const width = Math.max(...chosen.map(({ name }) => name.length));
@@ -98,12 +83,6 @@ async function run(benchmark: Benchmark, cluster: BenchCluster, signal: AbortSig
 function positive(text: string): number {
   if (!/^[1-9]\d{0,2}$/.test(text)) throw new InvalidArgumentError('it must be a number from 1 to 999');
   return Number(text);
-}
-
-function minutes(text: string): number {
-  const value = Number(text);
-  if (!(value > 0 && value <= 24 * 60)) throw new InvalidArgumentError('it must be a number above 0, at most 1440');
-  return value;
 }
 
 function size(text: string): number {

@@ -26,8 +26,6 @@ export interface Case {
   readonly healsItself?: boolean;
   /** Only ours has it. */
   readonly ours?: boolean;
-  /** Milliseconds at which one more client for each server asks that server, so that no timeout of a client is measured. */
-  readonly askEvery?: number;
 }
 
 const noticed: Limits = { median: 0.2, p99: 0.8 };
@@ -75,15 +73,6 @@ export const cases: readonly Case[] = [
     ours: true,
   },
 ];
-
-/** The servers' own share of `disconnect`. */
-export const cutOff: Case = {
-  name: 'cut-off',
-  what: 'the primary is cut off, and each survivor is asked every 20 ms',
-  fault: (site, primary) => disconnect(site, primary),
-  limit: { median: 1.4, p99: silent.p99 },
-  askEvery: 20,
-};
 
 /** Nothing breaks: the server is told to hand over. */
 function request(what: string, inject: () => Promise<void>): Fault {

@@ -5,7 +5,7 @@ import type { Site } from './site.js';
 const told = 6;
 
 /** Some of what is wrong, beside the results. */
-export function tell(sentences: readonly string[]): void {
+function tell(sentences: readonly string[]): void {
   for (const sentence of sentences.slice(0, told)) console.error(`  ${sentence}`);
   if (sentences.length > told) console.error(`  and ${sentences.length - told} more`);
 }

@@ -24,22 +24,13 @@ export class PgraftSite implements Site {
     readonly label: string | undefined,
   ) {}
 
-  /**
-   * @param label where it is one of several
-   * @param image @default - that of this checkout
-   * @param askEvery milliseconds at which one more client for each server asks that server. @default - no such clients
-   */
-  static async form(label?: string, image?: string, askEvery?: number): Promise<PgraftSite> {
-    return PgraftSite.on(await FaultCluster.form(nodes, { image }), label, askEvery);
-  }
-
-  /** The cluster is removed with the site. */
-  static async on(cluster: FaultCluster, label?: string, askEvery?: number): Promise<PgraftSite> {
+  /** @param label where it is one of several */
+  static async form(label?: string): Promise<PgraftSite> {
+    const cluster = await FaultCluster.form(nodes);
     try {
       await whole(cluster, deadline);
       const { endpoints } = cluster;
-      const asking = askEvery === undefined ? {} : { loyal: true, loyalPace: askEvery };
-      const load = await WriteLoad.begin({ endpoints, login: application, clients, patience, ...asking });
+      const load = await WriteLoad.begin({ endpoints, login: application, clients, patience });
       return new PgraftSite(cluster, openScripts(cluster), load, label);
     } catch (error) {
       cluster.remove();

@@ -1,4 +1,4 @@
-/** What comes before a rewind, for its tests and its benchmark. */
+/** What comes before a rewind. */
 import { everyStandbyReplayed } from '../support/missing-rows.js';
 import { superuser, type FaultCluster, type FaultServer } from './fault-cluster.js';
 import { kill } from './verbs/containers.js';

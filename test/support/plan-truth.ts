@@ -135,7 +135,7 @@ function orderUntruths({ procedure: { steps }, nodes }: Review, { events }: Happ
   ];
 }
 
-/** Milliseconds that Terraform may add on a busy machine; `npm run bench -- changes` has the figures. An outage nobody told of is longer. */
+/** Milliseconds that Terraform may add on a busy machine. An outage nobody told of is longer. */
 const busy = 1_500;
 
 function writeUntruths({ procedure }: Review, { gap }: Happened): string[] {

@@ -75,9 +75,7 @@ describe('the benchmarks', () => {
     const names = benchmarks.map(({ name }) => name);
     expect(new Set(names).size).toBe(names.length);
     for (const name of names) expect(name).toMatch(/^[a-z0-9-]+$/);
-    expect(names).toEqual(
-      expect.arrayContaining(['start', 'deploy-3', 'deploy-5', 'deploy-9', 'no-op', 'plan', 'outage']),
-    );
+    expect(names).toEqual(expect.arrayContaining(['outage', 'patroni', 'pooler']));
   });
 });
 

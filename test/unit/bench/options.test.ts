@@ -7,16 +7,16 @@ describe('an option that only some benchmarks heed', () => {
 
   it('is taken with one that does, also among others', () => {
     expect(() => {
-      checkHeeded(chosen('timeline', 'start'), ['svg'], benchmarks);
+      checkHeeded(chosen('timeline', 'outage'), ['svg'], benchmarks);
     }).not.toThrow();
     expect(() => {
-      checkHeeded(chosen(), ['svg', 'minutes'], benchmarks);
+      checkHeeded(chosen(), ['svg', 'size'], benchmarks);
     }).not.toThrow();
   });
 
   it('is refused otherwise, naming whom it is for', () => {
     expect(() => {
-      checkHeeded(chosen('timeline', 'start'), ['minutes'], benchmarks);
-    }).toThrow(/^--minutes says nothing to start, timeline; it is for idle, false-failover, throughput, hosts-delay$/);
+      checkHeeded(chosen('timeline', 'outage'), ['size'], benchmarks);
+    }).toThrow(/^--size says nothing to outage, timeline; it is for loads$/);
   });
 });
