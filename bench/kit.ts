@@ -25,8 +25,8 @@ export interface Tools {
   readonly runs: number;
   /** Of a benchmark with cases: those to measure. @default - all */
   readonly only?: readonly string[];
-  /** Where a picture is to be written. @default - where the benchmark says */
-  readonly svg?: string;
+  /** The directory for pictures. @default .pgraft */
+  readonly pictures?: string;
   /** Factor on the amount of data and work. @default 1 */
   readonly size?: number;
   /** Aborted when the person interrupts. */
@@ -36,7 +36,7 @@ export interface Tools {
 }
 
 /** Options that say nothing to most benchmarks. */
-export type Heeded = 'svg' | 'size';
+export type Heeded = 'pictures' | 'size';
 
 export interface Benchmark {
   readonly name: string;

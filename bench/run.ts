@@ -17,7 +17,7 @@ const command = new Command('bench')
   .option('--list', 'name the benchmarks and run none')
   .option('--runs <n>', 'how often to measure each', positive)
   .option('--only <cases>', 'of a benchmark with cases, such as outage: these only, with commas between', words)
-  .option('--svg <file>', 'of timeline: where to write the picture')
+  .option('--pictures <directory>', 'of patroni and timeline: where to write the picture (default: .pgraft)')
   .option('--size <factor>', 'of loads: how much data and work, where 1 is 2.5 million rows', size)
   .option('--json', 'print JSON with every value, not a table')
   .parse();
@@ -25,7 +25,7 @@ const options = command.opts<{
   list?: boolean;
   runs?: number;
   only?: string[];
-  svg?: string;
+  pictures?: string;
   size?: number;
   json?: boolean;
 }>();
@@ -33,7 +33,7 @@ const options = command.opts<{
 await main(async () => {
   const chosen = chooseBenchmarks(benchmarks, command.args);
   checkCases(chosen, options.only);
-  const given = (['svg', 'size'] as const).filter((option) => options[option] !== undefined);
+  const given = (['pictures', 'size'] as const).filter((option) => options[option] !== undefined);
   checkHeeded(chosen, given, benchmarks);
   if (options.list === true) {
     const width = Math.max(...chosen.map(({ name }) => name.length));
@@ -72,7 +72,8 @@ async function run(benchmark: Benchmark, cluster: BenchCluster, signal: AbortSig
   const { name, about } = benchmark;
   await cluster.remove();
   const load = loadavg()[0] ?? 0;
-  note(`${name}: ${about} (load ${load.toFixed(1)} on ${cpus().length} cores)`);
+  const processor = cpus()[0]?.model ?? 'an unknown processor';
+  note(`${name}: ${about} (load ${load.toFixed(1)} on ${cpus().length} cores of ${processor})`);
   const { runs = benchmark.runs, json: programs, ...rest } = options;
   // programs read the results alone
   const say = programs === true ? note : console.log;

@@ -1,6 +1,4 @@
 /** Where the time of a failover goes: event by event, by the servers' own clocks. */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { application, FaultCluster, type FaultServer } from '../../test/faults/fault-cluster.js';
 import { kill } from '../../test/faults/verbs/containers.js';
 import { whole } from '../../test/faults/verify.js';
@@ -9,6 +7,7 @@ import { dockerLines } from '../../test/support/shell.js';
 import { WriteLoad } from '../../test/support/write-load.js';
 import { isAcknowledged, type Acknowledged } from '../../test/support/write-record.js';
 import { repeat, type Benchmark } from '../kit.js';
+import { writePicture } from '../pictures.js';
 import { readFailover, series, typical, type Failover, type Marks, type Survivor } from '../timeline/failover.js';
 import { readLog } from '../timeline/log-lines.js';
 import { page } from '../timeline/page.js';
@@ -20,19 +19,18 @@ const patience = { connect: 1_000, statement: 1_000 };
 const deadline = 60_000;
 /** Writes before each failover, so that every client is at work. */
 const warm = 40;
-const defaultPicture = '.pgraft/failover-timeline.svg';
 
 export const timeline: Benchmark = {
   name: 'timeline',
   about: `docker kill of the primary, event by event from the servers' own clocks, ${nodes} servers, ${clients} clients`,
   runs: 5,
-  heeds: ['svg'],
-  async measure({ runs, signal, svg = defaultPicture, say }) {
+  heeds: ['pictures'],
+  async measure(tools) {
+    const { runs, signal, say } = tools;
     const failovers = await repeatedly(runs, signal);
     const shown = typical(failovers);
-    mkdirSync(dirname(svg), { recursive: true });
-    writeFileSync(svg, picture(shown));
-    say(`${page(shown, runs)}\n\nThe same as a picture: ${svg}\n`);
+    const path = writePicture(tools, 'failover-timeline.svg', picture(shown));
+    say(`${page(shown, runs)}\n\nThe same as a picture: ${path}\n`);
     return series(shown, failovers).map(({ what, values }) => ({ what, unit: 'ms', values }));
   },
 };

@@ -1,21 +1,40 @@
-/** What several sites showed, side by side: a row a fault, a column a site. Pure. */
+/** The outages of several sites, side by side: a row a fault, a column a site. Pure. */
 import type { Series } from '../kit.js';
-import { summarize } from '../statistics.js';
+import { summarize, type Summary } from '../statistics.js';
 import { figure, markdownTable } from '../table.js';
 
-/** @param series each named `<label>: <what>`; rows that only some sites have are named after these, and left out */
-export function comparison(labels: readonly string[], series: readonly Series[]): string {
-  const [first = ''] = labels;
-  const rows = series.flatMap(({ what }) => (what.startsWith(`${first}: `) ? [what.slice(first.length + 2)] : []));
-  const found = (label: string, row: string) => series.find(({ what }) => what === `${label}: ${row}`);
-  const body = rows.flatMap((row) => {
-    const cells = labels.map((label) => found(label, row)).filter((one) => one !== undefined);
-    return cells.length === labels.length ? [[row, ...cells.map(cell)]] : [];
-  });
-  return markdownTable(['p50 / p99 / max', ...labels], new Set(labels), body);
+export interface Outage extends Summary {
+  /** The site's label, with the number of its values. */
+  readonly site: string;
 }
 
-function cell({ values, unit }: Series): string {
-  const { n, median, p99, max } = summarize(values);
-  return `${[median, p99, max].map(figure).join(' / ')} ${unit} (n = ${n})`;
+export interface Row {
+  readonly fault: string;
+  /** One for each site, in the same order in every row. */
+  readonly outages: readonly Outage[];
+}
+
+/** @param series each named `<label>: <fault>`. A fault that a site lacks is left out. */
+export function rowsOf(labels: readonly string[], faults: readonly string[], series: readonly Series[]): Row[] {
+  return faults.flatMap((fault) => {
+    const outages = labels.flatMap((label) => {
+      const found = series.find(({ what }) => what === `${label}: ${fault}`);
+      return found === undefined ? [] : [{ site: `${label} (n = ${found.values.length})`, ...summarize(found.values) }];
+    });
+    return outages.length === labels.length ? [{ fault, outages }] : [];
+  });
+}
+
+export function sitesOf([first]: readonly Row[]): string[] {
+  return first?.outages.map(({ site }) => site) ?? [];
+}
+
+/** As docs/reference/performance.md has it. */
+export function comparison(rows: readonly Row[]): string {
+  const body = rows.map(({ fault, outages }) => [fault, ...outages.map(medianAndMaximum)]);
+  return markdownTable(['seconds: median, maximum', ...sitesOf(rows)], new Set(), body);
+}
+
+export function medianAndMaximum({ median, max }: Summary): string {
+  return `${figure(median)}, ${figure(max)}`;
 }

@@ -81,6 +81,12 @@ export class PatroniSite implements Site {
     return this.servers[index] as PatroniServer;
   }
 
+  /** Of Debian's packages, which the image does not pin. */
+  async versions(): Promise<string> {
+    const lines = await (await this.primary()).exec('dpkg-query', '--show', 'patroni', 'etcd-server', 'postgresql-17');
+    return lines.replaceAll('\t', ' ').replaceAll('\n', ', ');
+  }
+
   async streaming(): Promise<void> {
     const look = async () => (await this.#streamingTroubles()).join('; ');
     await eventually(`${this.label} to stream`, look, (seen) => seen === '', this.deadline);

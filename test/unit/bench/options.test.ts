@@ -7,10 +7,10 @@ describe('an option that only some benchmarks heed', () => {
 
   it('is taken with one that does, also among others', () => {
     expect(() => {
-      checkHeeded(chosen('timeline', 'outage'), ['svg'], benchmarks);
+      checkHeeded(chosen('timeline', 'outage'), ['pictures'], benchmarks);
     }).not.toThrow();
     expect(() => {
-      checkHeeded(chosen(), ['svg', 'size'], benchmarks);
+      checkHeeded(chosen(), ['pictures', 'size'], benchmarks);
     }).not.toThrow();
   });
 
