@@ -1,8 +1,11 @@
 /** What a benchmark is, and what it is given. */
 import type { BenchCluster } from './cluster.js';
 
-/** What single statistics of a series must not exceed. */
+/** The bounds on single statistics of a series. */
 export interface Limits {
+  /** What the median must reach. */
+  readonly least?: number;
+  /** What it must not exceed. */
   readonly median?: number;
   /** No more than one value in a hundred may be above it. */
   readonly p99?: number;
@@ -10,10 +13,10 @@ export interface Limits {
 
 /** One thing that was measured, with every value seen. */
 export interface Series {
-  /** What the values are, such as "deploy of 3 servers". */
+  /** What the values are, such as "docker kill of the primary". */
   readonly what: string;
   readonly unit: 's' | 'ms' | 'MB' | 'rows' | 'tps' | '×' | 'count';
-  /** What no value may exceed, or what the median and the p99 may not. @default - none is promised */
+  /** What no value may exceed, or the bounds on the median and the p99. @default - none is promised */
   readonly limit?: number | Limits;
   readonly values: readonly number[];
 }

@@ -10,9 +10,7 @@ import type { Benchmark } from './kit.js';
 import { isWithin, json, table, type Result } from './table.js';
 
 const command = new Command('bench')
-  .description(
-    'Measure on a cluster of its own, and remove it. The exit status is 1 when something is above its limit.',
-  )
+  .description('Measure on a cluster of its own, and remove it. The exit status is 1 when something misses its limit.')
   .argument('[names...]', 'benchmarks to run; all of them when none is named')
   .option('--list', 'name the benchmarks and run none')
   .option('--runs <n>', 'how often to measure each', positive)

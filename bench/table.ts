@@ -17,8 +17,8 @@ export function isWithin({ values, limit }: Series): boolean | undefined {
   if (limit === undefined) return undefined;
   const summary = summarize(values);
   if (typeof limit === 'number') return summary.max <= limit;
-  const { median = Infinity, p99 = Infinity } = limit;
-  return summary.median <= median && summary.p99 <= p99;
+  const { least = -Infinity, median = Infinity, p99 = Infinity } = limit;
+  return summary.median >= least && summary.median <= median && summary.p99 <= p99;
 }
 
 export function table(results: readonly Result[]): string {

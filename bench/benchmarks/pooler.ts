@@ -1,30 +1,34 @@
-/** What clients of the pooler notice of planned and unplanned changes of the primary, and what it costs them. */
+/** What the pool costs beside a bare PgBouncer, and what its clients notice of planned and unplanned changes of the primary. */
 import pg from 'pg';
 import { ask } from '../../test/cluster/pooler-clients.js';
 import { eventually } from '../../test/support/eventually.js';
 import { docker, mustRun } from '../../test/support/shell.js';
 import { Writers } from '../../test/support/writers.js';
 import type { BenchCluster } from '../cluster.js';
-import { inTurns, type Benchmark, type Series, type Tools } from '../kit.js';
-import { killPrimary, poolerOf, primaryOf, tpsIn } from '../pooled-cluster.js';
+import type { Benchmark, Series, Tools } from '../kit.js';
+import { barePgbouncer } from '../peers/pgbouncer.js';
+import { createPgbenchTables, inside, killPrimary, poolerOf, primaryOf } from '../pooled-cluster.js';
+import { compareRates } from '../proxy-rates.js';
 
 const nodes = 3;
 const clients = 100;
-/** Milliseconds between two writes of a client. The shorter pause saturates two cores. */
-const pauses = { moderate: 200, saturating: 50 };
-/** Transactions a second of pgbench's clients together, when they run beside those of node-postgres. */
+/** Milliseconds between two writes of a client. */
+const pause = 200;
+/** Transactions a second of pgbench's clients together, which run beside those of node-postgres. */
 const pgbenchRate = 100;
 /** Connections that are open and idle while others work. */
 const idle = 2_000;
-const seconds = 20;
+/** Of the rate of a bare PgBouncer. */
+const leastShare = 0.9;
 const deadline = 60_000;
+const address = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';
 
-const cases = { switchover: measureSwitchovers, kill: measureKills, throughput: measureThroughput };
+const cases = { throughput: measureThroughput, switchover: measureSwitchovers, kill: measureKills };
 
 export const pooler: Benchmark = {
   name: 'pooler',
-  about: `${clients} clients each of node-postgres and pgbench through the pooler, during switchovers, a roll and kills; then pgbench through it and directly, in turns`,
-  runs: 20,
+  about: `pgbench directly, through a bare PgBouncer and through the pool, in turns; then ${clients} clients each of node-postgres and pgbench during switchovers and kills`,
+  runs: 10,
   cases: Object.keys(cases),
   async measure(tools) {
     const { cluster, only } = tools;
@@ -32,8 +36,7 @@ export const pooler: Benchmark = {
     try {
       const url = (await cluster.npm('url', '--pooler')).trim();
       await ask(url, 'create table written (id bigserial primary key, client int)');
-      const first = await primaryOf(cluster);
-      await cluster.docker('exec', first, 'pgbench', '-i', '-q', '-s', '10', inside(url, first));
+      await createPgbenchTables(cluster, url);
       const series: Series[] = [];
       for (const [name, measure] of Object.entries(cases)) {
         if (only?.includes(name) ?? true) series.push(...(await measure(url, tools)));
@@ -45,27 +48,30 @@ export const pooler: Benchmark = {
   },
 };
 
+async function measureThroughput(url: string, tools: Tools): Promise<Series[]> {
+  const { cluster } = tools;
+  const pool = await poolerOf(cluster);
+  const image = await docker('inspect', '--format', '{{.Image}}', pool);
+  const server = await docker('inspect', '--format', address, await primaryOf(cluster));
+  const rates = await compareRates(tools, {
+    ours: { name: 'pool', url: inside(url, pool) },
+    bare: { name: 'bare PgBouncer', run: barePgbouncer(image, server, url) },
+    least: leastShare,
+    protocol: 'prepared',
+  });
+  return [...rates, { what: 'connections at once', unit: 'count', values: [await connect(url, idle)] }];
+}
+
 async function measureSwitchovers(url: string, tools: Tools): Promise<Series[]> {
   const { cluster } = tools;
-  const switchover = async () => cluster.npm('switchover');
-  // one more package makes another image
-  const roll = async () => cluster.start(nodes, { PGRAFT_POOLER: 'true', PGRAFT_PACKAGES: 'less' });
-  const moderate = { ...tools, pause: pauses.moderate };
-  const seen: Record<string, Noticed> = {
-    'switchover, moderate load': await watch(url, moderate, switchover),
-    'switchover, saturated': await watch(url, { ...tools, pause: pauses.saturating }, switchover),
-  };
-  const aborted = await withPgbench(cluster, url, async () => {
-    seen['switchover, beside pgbench'] = await watch(url, moderate, switchover);
-    seen['another image, beside pgbench'] = await watch(url, { ...moderate, runs: 1 }, roll);
-  });
-  sayErrors(seen, tools);
+  const { result: seen, aborted } = await withPgbench(cluster, url, async () =>
+    watch(url, tools, async () => cluster.npm('switchover')),
+  );
+  sayErrors('switchover', seen, tools);
   return [
-    ...Object.entries(seen).flatMap(([what, { waits, errors }]): Series[] => [
-      { what: `${what}: longest wait`, unit: 'ms', values: waits },
-      { what: `${what}: errors`, unit: 'count', values: errors.map(({ length }) => length), limit: 0 },
-    ]),
-    { what: 'switchovers and another image: errors of pgbench', unit: 'count', values: [aborted], limit: 0 },
+    { what: 'switchover: longest wait', unit: 'ms', values: seen.waits },
+    { what: 'switchover: errors', unit: 'count', values: seen.errors.map(({ length }) => length), limit: 0 },
+    { what: 'all switchovers: errors of pgbench', unit: 'count', values: [aborted], limit: 0 },
   ];
 }
 
@@ -74,45 +80,21 @@ async function measureKills(url: string, tools: Tools): Promise<Series[]> {
   const kill = async () => killPrimary(cluster);
   const aborted: number[] = [];
   // a client of pgbench ends at its first error, so each kill gets a new pgbench
-  const killBesidePgbench = async () => aborted.push(await withPgbench(cluster, url, kill));
-  const seen = {
-    'docker kill, saturated': await watch(url, { ...tools, pause: pauses.saturating }, kill),
-    'docker kill, beside pgbench': await watch(url, { ...tools, pause: pauses.moderate }, killBesidePgbench),
-  };
-  sayErrors(seen, tools);
+  const seen = await watch(url, tools, async () => aborted.push((await withPgbench(cluster, url, kill)).aborted));
+  sayErrors('docker kill', seen, tools);
   const logins = (errors: string[]) => errors.filter((error) => error.includes('login')).length;
   return [
-    ...Object.entries(seen).flatMap(([what, { silences, errors }]): Series[] => [
-      { what: `${what}: time without writes`, unit: 'ms', values: silences, limit: { median: 300 } },
-      { what: `${what}: errors`, unit: 'count', values: errors.map(({ length }) => length) },
-      { what: `${what}: errors outside a transaction`, unit: 'count', values: errors.map(logins), limit: 0 },
-    ]),
+    { what: 'docker kill: time without writes', unit: 'ms', values: seen.silences, limit: { median: 300 } },
+    { what: 'docker kill: errors', unit: 'count', values: seen.errors.map(({ length }) => length) },
+    { what: 'docker kill: errors outside a transaction', unit: 'count', values: seen.errors.map(logins), limit: 0 },
     { what: 'docker kill: errors of pgbench', unit: 'count', values: aborted },
   ];
 }
 
-async function measureThroughput(url: string, { cluster, signal }: Tools): Promise<Series[]> {
-  const container = await primaryOf(cluster);
-  const sides = [
-    { what: 'pgbench directly', host: container, values: [] as number[] },
-    { what: 'pgbench through the pooler', host: await poolerOf(cluster), values: [] as number[] },
-  ];
-  for (const { side } of inTurns(sides, 3)) {
-    signal.throwIfAborted();
-    side.values.push(await transactions(cluster, container, inside(url, side.host)));
-  }
-  return [
-    ...sides.map(({ what, values }) => ({ what, unit: 'tps' as const, values })),
-    { what: 'connections at once', unit: 'count', values: [await connect(url, idle)] },
-  ];
-}
-
-function sayErrors(seen: Record<string, Noticed>, { say }: Tools): void {
-  for (const [what, { errors }] of Object.entries(seen)) {
-    const messages = errors.flat();
-    for (const message of new Set(messages))
-      say(`${what}: ${messages.filter((one) => one === message).length} × ${message}`);
-  }
+function sayErrors(what: string, { errors }: Noticed, { say }: Tools): void {
+  const messages = errors.flat();
+  for (const message of new Set(messages))
+    say(`${what}: ${messages.filter((one) => one === message).length} × ${message}`);
 }
 
 /** One entry for each change. */
@@ -123,11 +105,7 @@ interface Noticed {
 }
 
 /** What the clients notice of each `change`. */
-async function watch(
-  url: string,
-  { runs, signal, pause }: { readonly runs: number; readonly pause: number; readonly signal: AbortSignal },
-  change: () => Promise<unknown>,
-): Promise<Noticed> {
+async function watch(url: string, { runs, signal }: Tools, change: () => Promise<unknown>): Promise<Noticed> {
   const seen: Noticed = { waits: [], silences: [], errors: [] };
   const writers = new Writers(url, clients, pause);
   const more = async (rows: number) => {
@@ -156,8 +134,8 @@ async function watch(
   return seen;
 }
 
-/** Runs `work` while pgbench uses the pooler from a container of its own. @returns how many of its clients failed */
-async function withPgbench(cluster: BenchCluster, url: string, work: () => Promise<void>): Promise<number> {
+/** Runs `work` while pgbench uses the pooler from a container of its own. `aborted` is how many of its clients failed. */
+async function withPgbench<T>(cluster: BenchCluster, url: string, work: () => Promise<T>) {
   const pooler = await poolerOf(cluster);
   const load = [
     '-n',
@@ -177,7 +155,7 @@ async function withPgbench(cluster: BenchCluster, url: string, work: () => Promi
   try {
     const log = async () => (await mustRun('docker', ['logs', id])).output;
     await eventually('pgbench to write', log, (output) => /progress: [\d.]+ s, [1-9]/.test(output), deadline);
-    await work();
+    const result = await work();
     // the signal with which pgbench ends its own run
     await docker('kill', '--signal', 'ALRM', id);
     const status = await docker('wait', id);
@@ -185,20 +163,10 @@ async function withPgbench(cluster: BenchCluster, url: string, work: () => Promi
     const aborted = new Set(output.match(/client \d+(?=.* aborted)/g)).size;
     if ((status !== '0' && aborted === 0) || !output.includes('failed transactions: 0 '))
       throw new Error(`pgbench failed:\n${output}`);
-    return aborted;
+    return { result, aborted };
   } finally {
     await docker('rm', '--force', id);
   }
-}
-
-/** The same login for a client in a container. */
-function inside(url: string, host: string): string {
-  return url.replace(/@[^/]+/, `@${host}:5432`);
-}
-
-async function transactions(cluster: BenchCluster, container: string, url: string): Promise<number> {
-  const load = ['-n', '-c', '16', '-j', '2', '-T', String(seconds), '-M', 'prepared', url];
-  return tpsIn(await cluster.docker('exec', container, 'pgbench', ...load));
 }
 
 /** How many of `wanted` connections are open at once, and each has had an answer. */

@@ -7,17 +7,15 @@ import { eventually } from '../../test/support/eventually.js';
 import { buildImage } from '../../test/support/image.js';
 import { docker } from '../../test/support/shell.js';
 import type { BenchCluster } from '../cluster.js';
-import { inTurns, type Benchmark, type Series, type Tools } from '../kit.js';
-import { killPrimary, poolerOf, primaryOf, tpsIn } from '../pooled-cluster.js';
+import type { Benchmark, Series, Tools } from '../kit.js';
+import { createPgbenchTables, killPrimary, primaryOf, withContainers, type Detach } from '../pooled-cluster.js';
+import { compareRates } from '../proxy-rates.js';
 
-const loads = { 'pgbench default': [], 'pgbench -S': ['-S'] };
-/** Of one turn of pgbench. Many short turns share the machine's changes of speed more evenly than a few long ones. */
-const seconds = 5;
 const killsPerRun = 2;
 /** A longer pause after an error would count against the URL of all servers, whose client has to try again and again. */
 const retrySeconds = 0.005;
 /** The session address promises 0.95 of HAProxy's throughput, and writes at most 100 ms after the URL of all servers. */
-const limits = { slowdown: 1.052, lateness: 100 };
+const limits = { share: 0.95, lateness: 100 };
 const deadline = 60_000;
 
 const cases = { throughput: measureThroughput, kill: measureKills };
@@ -36,7 +34,8 @@ export const session: Benchmark = {
     try {
       const series: Series[] = [];
       for (const [name, measure] of Object.entries(cases)) {
-        if (only?.includes(name) ?? true) series.push(...(await withContainers(measure, { ...tools, image })));
+        if (only?.includes(name) ?? true)
+          series.push(...(await withContainers(async (detach) => measure({ ...tools, image, detach }))));
       }
       return series;
     } finally {
@@ -48,59 +47,20 @@ export const session: Benchmark = {
 interface Site extends Tools {
   /** It has HAProxy and psycopg. */
   readonly image: string;
-  /** Starts a container for the time of the measurement. @returns its id */
-  readonly detach: (...args: string[]) => Promise<string>;
+  readonly detach: Detach;
 }
 
-async function withContainers(measure: (site: Site) => Promise<Series[]>, site: Omit<Site, 'detach'>) {
-  const ids: string[] = [];
-  const detach = async (...args: string[]) => {
-    const id = await docker('run', '--detach', '--no-healthcheck', ...args);
-    ids.push(id);
-    return id;
-  };
-  try {
-    return await measure({ ...site, detach });
-  } finally {
-    if (ids.length > 0) await docker('rm', '--force', '--volumes', ...ids);
-  }
-}
-
-/** pgbench, HAProxy and the relay each have a container of their own on the cluster's network. */
-async function measureThroughput({ cluster, image, detach, runs, signal }: Site): Promise<Series[]> {
-  const primary = await primaryOf(cluster);
-  const network = await docker('inspect', '--format', networkName, await poolerOf(cluster));
-  await detach('--network', network, '--network-alias', 'haproxy', '--env', `PRIMARY=${primary}`, image);
-  const client = await detach('--network', network, '--entrypoint', 'sleep', await cluster.image(), 'infinity');
-  const pgbench = async (...args: string[]) => cluster.docker('exec', client, 'pgbench', ...args);
+async function measureThroughput(site: Site): Promise<Series[]> {
+  const { cluster, image } = site;
   const url = await urlOf(cluster, '--session', '--container');
-  const at = (host: string) => url.replace(/@[^/]+/, `@${host}:5432`);
-  await pgbench('-i', '-q', '-s', '10', at(primary));
-  const series: Series[] = [];
-  for (const [load, options] of Object.entries(loads)) {
-    const side = (name: string, url: string) => ({ what: `${load}: ${name}`, url, values: [] as number[] });
-    const haproxy = side('HAProxy', at('haproxy'));
-    const ours = side('session address', url);
-    const sides = [side('directly', at(primary)), haproxy, ours];
-    const turn = async (url: string) =>
-      tpsIn(await pgbench('-n', '-c', '16', '-j', '2', '-T', String(seconds), ...options, url));
-    // or the first side would pay for the cold caches
-    await turn(at(primary));
-    for (const { side } of inTurns(sides, runs)) {
-      signal.throwIfAborted();
-      side.values.push(await turn(side.url));
-    }
-    series.push(...sides.map(({ what, values }): Series => ({ what, unit: 'tps', values })), {
-      what: `${load}: HAProxy / session address, run by run`,
-      unit: '×',
-      values: haproxy.values.map((tps, run) => tps / (ours.values[run] ?? NaN)),
-      limit: { median: limits.slowdown },
-    });
-  }
-  return series;
+  await createPgbenchTables(cluster, url);
+  return compareRates(site, {
+    ours: { name: 'session address', url },
+    bare: { name: 'bare HAProxy', run: ['--env', `PRIMARY=${await primaryOf(cluster)}`, image] },
+    least: limits.share,
+    protocol: 'simple',
+  });
 }
-
-const networkName = '{{range $name, $_ := .NetworkSettings.Networks}}{{$name}}{{end}}';
 
 /**
  * Two clients of psycopg write through the same kills. They use the ports of the host, where a dead server refuses at

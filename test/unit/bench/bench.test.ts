@@ -40,6 +40,11 @@ describe('a limit', () => {
     expect(table([{ ...deploy, limit: { median: 8.1 } }])).toMatch(/ 14\.2 \| median 8\.1 \| s {4}\| yes /);
   });
 
+  it('can be the least that the median must reach', () => {
+    expect(isWithin({ ...deploy, limit: { least: 8.1 } })).toBe(true);
+    expect(isWithin({ ...deploy, limit: { least: 8.2 } })).toBe(false);
+  });
+
   it('of the median and one of the p99 hold together', () => {
     const values = Array.from({ length: 200 }, (_, i) => i + 1);
     expect(isWithin({ ...deploy, values, limit: { median: 100.5, p99: 198 } })).toBe(true);
