@@ -149,11 +149,11 @@ it('moves out, and its roles keep their passwords', async () => {
   const plain = await startPlain();
   const names = { 'new.example.com': plain.address, 'pgraft-primary': await primary() };
   const web = new URL(await sites.url(serving, '--role', 'web', '--driver', 'node-postgres'));
-  await type(moving, ['Prepare', 'Move out', 'Create the roles', ...pin, 'Create the database'], names);
+  await type(moving, ['Prepare', 'Move out', 'Create the roles', 'Create the database'], names);
   await type(moving, ['Prepare', 'Move out', 'Start again'], names);
   expect(await plain.sql("select count(*) from pg_database where datname = 'shop'", 'postgres')).toBe('0');
   await expectServed();
-  await type(moving, ['Prepare', 'Move out', 'Create the database'], names);
+  await type(moving, ['Prepare', 'Move out', ...pin, 'Create the database'], names);
   await plain.sql(`create extension ${pinned.name} version '${pinned.version}'`);
   await type(moving, ['Prepare', 'Move out', 'Copy the database', 'Take the path away'], names);
   await expectWhole(async (script) => plain.sql(script), expected);
