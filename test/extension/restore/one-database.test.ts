@@ -118,6 +118,18 @@ describe('a copy', () => {
     expect(await inCopy(write)).toBe('16002\n0');
   });
 
+  it('has the hypertables of a TimescaleDB that the owner has created', async () => {
+    await make(
+      'timed',
+      `set role shop; create extension timescaledb; create table beats (at date not null);
+       select create_hypertable('beats', 'at'); insert into beats select date '2026-01-01' + n from generate_series(1, 30) n`,
+    );
+    expect(await copy('timed', 'timed_before')).toEqual({ warnings: [], leftOut: [] });
+    const write = `insert into beats values ('2001-01-01'); select count(*) from beats; select count(*) from only beats;
+      select extowner::regrole from pg_extension where extname = 'timescaledb'`;
+    expect(await sql(primary, 'timed_before', `set role shop; ${write}`)).toBe('31\n0\nshop');
+  });
+
   it("runs the owner's code in no session of a superuser", async () => {
     await make('watched', watchfulCode);
     expect(await copy('watched', 'watched_before')).toEqual({ warnings: [], leftOut: ['EVENT TRIGGER on_ddl'] });
