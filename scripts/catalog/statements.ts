@@ -141,10 +141,11 @@ function disbandingSql(group: string): string {
  *
  * It gets the settings of our sessions. Those of a role in one database override all others, and may be ones that only
  * a superuser can send at login. SET takes no empty list: pgraft is loaded anyway, and the companions send
- * local_preload_libraries themselves.
+ * local_preload_libraries themselves. An audit records what they change, and not their repeated reads.
  */
 export function companionRoleSql(role: `pgraft_${string}`, verifier: string): string {
-  const settings = Object.entries({ ...sessionSettings, session_preload_libraries: 'pgraft' })
+  const own = { session_preload_libraries: 'pgraft', 'pgaudit.log': 'ddl, role, write' };
+  const settings = Object.entries({ ...sessionSettings, ...own })
     .filter(([, value]) => value !== '')
     .map(([name, value]) => `alter role ${role} in database postgres set ${name} = '${value}';`);
   return `

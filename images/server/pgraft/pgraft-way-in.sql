@@ -41,6 +41,8 @@ BEGIN
       WHERE NOT EXISTS (SELECT FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
         WHERE datname = current_database() AND setrole = us.oid AND name || '=' || value = ANY (setconfig))
   LOOP
+    -- the periodic check is not audited, but a repair is
+    RESET pgaudit.log;
     EXECUTE lacking;
   END LOOP;
   -- pg_dump omits the slot tables (server/slot_record.c), yet dumps their grants, on which pg_upgrade and every restore

@@ -54,6 +54,8 @@ static const char *const session_settings[][2] = {
 	{"synchronous_commit", "local"},
 	/* The password is random: more rounds protect nothing, and cost each stream time. */
 	{"scram_iterations", "1"},
+	/* An audit would record every check.  A repair resets this.  PostgreSQL accepts the name without that library. */
+	{"pgaudit.log", "none"},
 };
 
 /* The postmaster would log each regular exit.  A check that fails has logged its own error. */
@@ -178,6 +180,7 @@ set_password(void)
 		return;
 	ereport(LOG, errmsg("pgraft: the password of role %s was changed; restoring the cluster's password",
 						pgraft_replication_user));
+	execute("RESET pgaudit.log");
 	execute(psprintf("ALTER ROLE %s PASSWORD %s", quote_identifier(pgraft_replication_user),
 					 quote_literal_cstr(pg_be_scram_build_secret(password))));
 }
