@@ -36,6 +36,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   servers: {
     long: [
       ...inside('extension/node', 'access image lifecycle logs packages refusal rejoin try-settings try-tls umask'),
+      'extension/node/earlier-libraries',
       ...inside(
         'extension/server',
         'bad-input bare-majority disk-space health held-up logical-slots slot-copies sql-page subscription tls',

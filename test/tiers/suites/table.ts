@@ -66,7 +66,7 @@ export const suites: readonly Suite[] = [
   },
   { name: 'sites', tests: inside('cluster/sites', 'every-command failovers interrupted last-copy move') },
   { name: 'site-routine', tests: inside('cluster/sites', 'fence routine') },
-  { name: 'lived-in', tests: ['cluster/lived-in'] },
+  { name: 'lived-in', tests: ['cluster/lived-in', 'extension/node/earlier-libraries'] },
   {
     name: 'postgres-18',
     version: 18,
