@@ -10,7 +10,7 @@ import { watchfulCode } from '../../support/extended-database.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { expectWhole } from '../../support/lived-in/check.js';
 import { fillLivedIn, propertiesSql } from '../../support/lived-in/contents.js';
-import { pinned, wholeProps } from '../../support/lived-in/declaration.js';
+import { pinned, roles, wholeProps, type RunSql } from '../../support/lived-in/declaration.js';
 import { blockIn, withProgram } from '../../support/page-blocks.js';
 import { docker, run } from '../../support/shell.js';
 import { TwoSites, type SiteName } from '../sites/two-sites.js';
@@ -56,6 +56,11 @@ async function type(page: string, headings: readonly string[], names: Record<str
   return output;
 }
 
+async function launchJobs(sql: RunSql, value: 'on' | 'off'): Promise<void> {
+  await sql(`alter system set cron.launch_active_jobs = ${value}`);
+  await sql('select pg_reload_conf()');
+}
+
 beforeAll(async () => {
   tools = join(await condaEnvironment('postgresql=17'), 'bin');
   ensureLivedInImage();
@@ -86,6 +91,13 @@ it('moves in, after a trial', async () => {
 it('is not dropped by the step that follows a trial', async () => {
   await expect(type(moving, ['Prepare', 'Start again'])).rejects.toThrow('ERROR:  database shop has rows');
   await expectServed();
+});
+
+it('has its job named by the review of a lock of its owner', async () => {
+  sites.declare('east', { roles: { ...roles, shop: { login: false } } });
+  const { output } = await sites.command('east', 'plan');
+  sites.declare('east', {});
+  expect(output).toMatch(/login: false stops pg_cron job \d+ tick in shop \(as shop\)/);
 });
 
 it("keeps its job through a change of its owner's password", async () => {
@@ -153,10 +165,17 @@ it('moves out, and its roles keep their passwords', async () => {
   await type(moving, ['Prepare', 'Move out', 'Start again'], names);
   expect(await plain.sql("select count(*) from pg_database where datname = 'shop'", 'postgres')).toBe('0');
   await expectServed();
+  // as after an attempt that has failed during the outage
+  const sql = inShop(await primary());
+  await sql('alter database shop connection limit 0');
   await type(moving, ['Prepare', 'Move out', ...pin, 'Create the database'], names);
+  const inPlain = async (script: string) => plain.sql(script);
+  await Promise.all([launchJobs(sql, 'off'), launchJobs(inPlain, 'off')]);
   await plain.sql(`create extension ${pinned.name} version '${pinned.version}'`);
   await type(moving, ['Prepare', 'Move out', 'Copy the database', 'Take the path away'], names);
-  await expectWhole(async (script) => plain.sql(script), expected);
+  expect(await inPlain('select count(*) from ticks')).toBe(await sql('select count(*) from ticks'));
+  await launchJobs(inPlain, 'on');
+  await expectWhole(inPlain, expected);
   const login = `postgresql://web:${web.password}@${plain.address}/shop`;
   expect(await outcomeOf(login, 'select note from notes')).toBe('of web');
 });

@@ -190,6 +190,15 @@ describe.each(versions)('a database of PostgreSQL %i', (version) => {
     await project.sqlAtPrimary(unfinished, database);
     expect(await outcomeOfCopy(database)).toBe('a slot is gone');
 
+    const trigger = `create function on_truncate() returns trigger language plpgsql as 'begin return null; end';
+      create trigger always before truncate on visits execute function on_truncate();
+      alter table visits enable always trigger always`;
+    await project.sqlAtPrimary(trigger, database);
+    expect((await type(database, 'Copy again')).output).toContain(
+      'ERROR:  a TRUNCATE trigger would run as the superuser',
+    );
+    await project.sqlAtPrimary('drop function on_truncate cascade', database);
+
     for (const heading of ['Copy again', '2. Wait for the copy', compare, '4. Cut over'])
       await mustType(database, heading);
     await old.sql('alter database shop reset datestyle');
