@@ -142,7 +142,7 @@ function packageRefusals(lost: readonly Dependency[], removed: readonly string[]
     return [
       `the new image lacks what the data uses: ${someOf(needsOf(lost))}; its package has a newer release, and the build did not get ` +
         'the earlier library. Build again with access to apt-archive.postgresql.org, or move to a new cluster by a dump or a ' +
-        'subscription (docs/guide/postgres-versions.md)',
+        'subscription, and hypertables by COPY (docs/guide/postgres-versions.md)',
     ];
   const fix = removed.length === 0 ? 'add the package that has it to' : `keep ${removed.join(', ')} in`;
   return [

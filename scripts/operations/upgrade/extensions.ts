@@ -39,7 +39,7 @@ export async function findLibrariesLeftBehind(cluster: Cluster, query: Query, do
   return [
     `${someOf(lacking.map(({ user, library }) => `${user} needs ${library}`).sort())}, and the packages have no such release ` +
       `for ${newestVersion}; drop an extension that holds no data and create it afterwards, or else move to a new cluster of ` +
-      `${newestVersion} by a dump or a subscription (docs/guide/postgres-versions.md)`,
+      `${newestVersion} by a dump or a subscription, and hypertables by COPY (docs/guide/postgres-versions.md)`,
   ];
 }
 
