@@ -29,6 +29,12 @@ it('one server takes the list in one deploy', async () => {
   expect(await app.sql("select value from pgraft_get_config() where key = 'failover_enabled'")).toBe('true');
 }, 300_000);
 
+it('and has the log of the container that this has replaced', async () => {
+  const { status, output } = await app.command(['logs']);
+  expect(status, output).toBe(0);
+  expect(output).toMatch(/node primary \(1\) starts[^]*has stopped[^]*node primary \(1\) starts/);
+});
+
 it('and another list in the deploy that adds a second server', async () => {
   const limits = { max_connections: 50, max_worker_processes: 12 };
   app.declare(app.prefix, { ...base, nodes: 2, postgresSettings: limits });
