@@ -49,7 +49,7 @@ const longest = matching([
   'cluster/journey',
   ...inside('cluster', 'changes shared-cluster examples pooler upgrade-damaged upgrade upgrade-declared page'),
   ...inside('faults', 'verification losses'),
-  'cluster/steps',
+  'cluster/walk',
   'cluster/start',
   ...inside('hosts', 'operate move lifecycle'),
   ...inside('cluster', 'pooler-logins review identity'),

@@ -99,13 +99,16 @@ export class OwnApp {
   }
 
   /** Write the main file. `body` is JavaScript that has `stack`, `cdktf`, `Construct` and `PgraftCluster`. */
-  write(body: string, { stack = 'platform', provider = {}, builds = false }: AppOptions = {}): void {
+  write(body: string, { stack = 'platform', ...options }: AppOptions = {}): void {
     this.#stack = stack;
-    const source = `import cdktf from 'cdktf';
-      import { Construct } from 'constructs';
-      import { PgraftCluster } from 'pgraft-cluster';
-      const app = new cdktf.App({ stackTraces: false, skipValidation: true });
-      const stack = new cdktf.TerraformStack(app, '${stack}');
+    this.writeStacks({ [stack]: body }, options);
+  }
+
+  /** As write(), with a body for each stack. */
+  writeStacks(bodies: Readonly<Record<string, string>>, { provider = {}, builds = false }: AppOptions = {}): void {
+    const stacks = Object.entries(bodies).map(
+      ([name, body]) => `{
+      const stack = new cdktf.TerraformStack(app, '${name}');
       const docker = new cdktf.TerraformProvider(stack, 'docker', {
         terraformResourceType: 'docker',
         terraformProviderSource: 'kreuzwerker/docker',
@@ -115,6 +118,13 @@ export class OwnApp {
       ${body}
       for (const one of ${builds ? '[]' : 'stack.node.findAll()'})
         if (one.terraformResourceType === 'docker_image') one.addOverride('build', undefined);
+      }`,
+    );
+    const source = `import cdktf from 'cdktf';
+      import { Construct } from 'constructs';
+      import { PgraftCluster } from 'pgraft-cluster';
+      const app = new cdktf.App({ stackTraces: false, skipValidation: true });
+      ${stacks.join('\n')}
       app.synth();`;
     writeFileSync(join(this.directory, 'main.js'), source);
   }

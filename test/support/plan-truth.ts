@@ -43,6 +43,11 @@ export function untruths(review: Review, happened: Happened): string[] {
   ];
 }
 
+/** As untruths(), for a standby cluster, which has neither quorum nor leader. */
+export function containerUntruths(review: Review, happened: Happened): string[] {
+  return [serverUntruths, volumeUntruths, atOnceUntruths, orderUntruths].flatMap((judge) => judge(review, happened));
+}
+
 function serverUntruths({ nodes }: Review, { before, after, events }: Happened): string[] {
   const planned = nodes.flatMap(({ container, action }) => {
     const [old, now] = [before.containers.get(container), after.containers.get(container)];

@@ -11,6 +11,8 @@ export interface StateBackend {
   readonly port: number;
   /** As `code`, for a state of that name. */
   codeOf(name: string): string;
+  /** Deletes the state of that name, for a backend in this network. */
+  lose(name: string): Promise<void>;
   stop(): void;
 }
 
@@ -41,5 +43,10 @@ export async function startBackend(app: OwnApp, enter = (command: Command) => co
     const config = { address, lockAddress: lock, lockMethod: 'POST', unlockAddress: lock, unlockMethod: 'DELETE' };
     return `new cdktf.HttpBackend(stack, ${JSON.stringify(config)});`;
   };
-  return { code: codeOf('shop'), port, codeOf, stop };
+  const lose = async (name: string) => {
+    const headers = { authorization: `Basic ${btoa(Object.values(deployerLogin).join(':'))}`, connection: 'close' };
+    const { ok, status } = await fetch(`http://127.0.0.1:${port}/${name}`, { method: 'DELETE', headers });
+    if (!ok) throw new Error(`the backend answered ${status} to the deletion of state ${name}`);
+  };
+  return { code: codeOf('shop'), port, codeOf, lose, stop };
 }

@@ -60,7 +60,7 @@ export class WriteLoad {
   /** While clients rest: what they wait for. */
   #rest: { readonly over: Promise<void>; readonly end: () => void } | undefined;
 
-  private constructor(private readonly options: Required<WriteLoadOptions>) {
+  private constructor(private options: Required<WriteLoadOptions>) {
     const { clients, loyal, endpoints } = options;
     // every session and every pause listens
     setMaxListeners(0, this.#stopping.signal);
@@ -96,6 +96,11 @@ export class WriteLoad {
     this.#drained.delete(nameOf(endpoint));
   }
 
+  /** The clients that look for the primary take these for their next connection. */
+  redirect(endpoints: readonly Endpoint[], login: Login): void {
+    this.options = { ...this.options, endpoints, login };
+  }
+
   /** Clients stay connected and send nothing more, until `resume`. */
   rest(): void {
     if (this.#rest !== undefined) return;
@@ -123,13 +128,14 @@ export class WriteLoad {
 
   /** As the documented connection string makes clients do it. */
   async #roam(client: number): Promise<void> {
-    const { endpoints, login, patience, pace, retry } = this.options;
+    const { patience, pace, retry } = this.options;
     let first = client;
     let session: Session | undefined;
     while (await this.#goesOn()) {
       const begun = performance.now();
       try {
         session = this.#stays(session);
+        const { endpoints, login } = this.options;
         const offered = endpoints.filter((endpoint) => !this.#drained.has(nameOf(endpoint)));
         session ??= await connectPrimary(offered, login, { patience, first });
         await this.#write(session, client);

@@ -150,7 +150,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   properties: { deeper: inside('unit', 'cluster scripts/verify scripts/operations/backups/recovery-target') },
   review: { long: ['cluster/review'] },
   rights: { deeper: ['extension/server/rights'] },
-  steps: { long: ['cluster/steps'] },
+  walk: { long: ['cluster/walk'] },
   'random-faults': campaign('--backups'),
   'three-servers': campaign('--servers 3 --backups'),
   'five-servers': campaign('--servers 5 --backups --slot'),

@@ -18,6 +18,7 @@ const resources = {
   Identity: /terraform_data\.[\w-]+-identity/,
   Catalog: /terraform_data\.[\w-]+-catalog/,
   Version: /terraform_data\.[\w-]+-version/,
+  anything: /\w+\.[\w-]+/,
 };
 
 type Event = 'Creating' | 'Creation complete' | 'Destroying' | 'Destruction complete';

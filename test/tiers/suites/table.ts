@@ -50,7 +50,7 @@ export const suites: readonly Suite[] = [
     name: 'pipeline',
     tests: [
       ...inside('cluster', 'adopt changes dead-runner first-steps identity interruption marker protection-own-app'),
-      ...inside('cluster', 'cancelled/lost-state review steps tuned-list'),
+      ...inside('cluster', 'cancelled/lost-state review tuned-list walk'),
       'hosts/from-ci',
     ],
   },
