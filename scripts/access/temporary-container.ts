@@ -31,6 +31,8 @@ export function runArguments(container: TemporaryContainer): string[] {
     [values].flat().flatMap((value) => [option, value]);
   return [
     ...['run', '--rm', '--interactive', '--network', network, '--no-healthcheck', '--pull', 'never'],
+    // its output may have secrets, which a driver such as journald would keep. We are attached, and read no log
+    ...['--log-driver', 'none'],
     ...(memory === 0 ? [] : ['--memory', `${memory}m`, '--memory-swap', `${memory}m`]),
     ...each('--env', environment),
     ...each('--volume', volumes),
