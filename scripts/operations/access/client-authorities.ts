@@ -2,58 +2,43 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { AccessPolicy } from '../../../cluster/access.js';
 import { shownName } from '../../../cluster/catalog.js';
-import { answeringObjects } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import { readAccess } from '../../access/server-access.js';
 import { clientAuthority, findAuthority } from '../../catalog/client-certificate.js';
 import { hasCertificateSql, isCertificateSecret, readLogins } from '../../catalog/passwords.js';
 import { awaitPrimary, findReader, type Query } from '../../catalog/session.js';
 import type { Report } from '../../lib/report.js';
-import { updateRolePassword } from '../credentials/write-credentials.js';
 import type { Run } from '../shared/step.js';
 import { changeAccess, type AccessOptions } from './apply.js';
 
-/** A role, and the secret of its certificate. */
-interface Issued {
-  readonly role: string;
-  readonly password: string;
-}
-
 /** The step of the reconciler. */
-export async function enforceCertificates({ cluster, hook, site, docker, report, withLive }: Run): Promise<void> {
-  const { prefix } = cluster;
+export async function enforceCertificates({ cluster, hook, site, report, withLive }: Run): Promise<void> {
   if (cluster.tls === undefined) return;
   const options = { servers: cluster.nodes.map(({ container }) => container), mayBeReplaced: hook !== undefined };
   const isFollowing = site?.following !== undefined;
-  const issued = await withLive(async (live) => acceptCertificates(live, report, { ...options, isFollowing }));
-  // a deploy has a hook for the credentials
-  if (hook !== undefined || issued.length === 0) return;
-  const { containers } = await answeringObjects(prefix, docker);
-  for (const one of issued) await updateRolePassword({ prefix, containers }, one, docker);
+  await withLive(async (live) => acceptCertificates(live, report, { ...options, isFollowing }));
 }
 
 /**
  * Returns when every server has the CAs in force. Call it under the cluster's lock.
  *
- * @returns the certificates that were not accepted before
  * @throws UserError, after it has changed the servers that answer
  */
 export async function acceptCertificates(
   live: Live,
   report: Pick<Report, 'note'>,
   { isFollowing = false, ...options }: AccessOptions & { readonly isFollowing?: boolean } = {},
-): Promise<Issued[]> {
+): Promise<void> {
   const present = await readAccess(live.prefix, live.docker);
-  if (present.clientAuthority === undefined && rolesOf(present).length === 0) return [];
+  if (present.clientAuthority === undefined && rolesOf(present).length === 0) return;
   const reader = isFollowing ? await findReader(live) : undefined;
   // the deploy may be what its servers need to be restored again
   if (isFollowing && reader === undefined) {
     report.note(
       `warning: no server can be asked for its roles, so client certificates wait for ${commandName('follow')}`,
     );
-    return [];
+    return;
   }
-  const issued: Issued[] = [];
   const update = async ({ clientAuthority: former, ...policy }: AccessPolicy): Promise<AccessPolicy> => {
     const query = reader ?? (await awaitPrimary(live));
     const rows = await readHolders(policy, query);
@@ -65,10 +50,7 @@ export async function acceptCertificates(
     );
     const newAuthority = async (role: string, holder: string) => {
       const password = logins.get(role)?.password;
-      if (isCertificateSecret(password)) {
-        issued.push({ role, password });
-        return clientAuthority(password, holder);
-      }
+      if (isCertificateSecret(password)) return clientAuthority(password, holder);
       const fix = isFollowing
         ? `${commandName('follow')} takes the secrets of the source`
         : `${commandName('rotate-password')} with that role gives it a new one`;
@@ -82,7 +64,6 @@ export async function acceptCertificates(
     return { ...policy, ...(all !== '' && { clientAuthority: all }) };
   };
   await changeAccess(live, update, options);
-  return issued;
 }
 
 /** `policy` without the CAs that no role has any longer. The rules of a restored backup may be older than its roles. */

@@ -12,7 +12,6 @@ import { credentialsVolume } from '../../../cluster/topology.js';
 import { clientIdentity, type ClientIdentity } from '../../catalog/client-certificate.js';
 import { isCertificateSecret } from '../../catalog/passwords.js';
 import { UserError } from '../../lib/errors.js';
-import type { Secrets } from '../../state/secrets.js';
 import { trustedBy, type TlsState } from '../../state/tls-state.js';
 import { plainUrl } from '../../status/driver-urls.js';
 import type { Container, Docker } from '../../access/docker.js';
@@ -22,6 +21,9 @@ import { readAccess } from '../../access/server-access.js';
 import { findTls } from '../../access/server-tls.js';
 
 const deadline = 60_000;
+
+/** Stands for a secret that is not known, so that updateRolePassword() finds the files, and the owner of the key. */
+const pending = 'not-known-yet';
 
 /**
  * Each file is replaced atomically, and one without a value is removed. Every user of a container that mounts the volume
@@ -53,47 +55,47 @@ interface Place {
   readonly image: string;
 }
 
-interface VolumeLogin {
+export interface VolumeLogin {
   readonly volume: string;
   readonly role: string;
   readonly database: string;
-  /** Or the secret of its certificate. */
-  readonly password: string;
+  /** Or the secret of its certificate. If it is not known, the volume keeps the one that it has. */
+  readonly password: string | undefined;
+  /** @default - `password` tells */
+  readonly hasCertificate?: boolean;
   /** The owner of the certificate's key. @default - root */
   readonly uid?: number | undefined;
 }
 
-/** Those of role `app`. @throws as writeLogins */
-export async function writeCredentials(
-  cluster: HookCluster,
-  { application_password: password }: Pick<Secrets, 'application_password'>,
-  docker: Docker,
-): Promise<void> {
-  const volume = credentialsVolume(cluster.prefix);
-  await writeLogins(cluster, [{ volume, role: 'app', database: 'app', password }], docker);
-}
-
 /** @throws UserError when Docker cannot write them, or no server tells the CA */
-export async function writeLogins(cluster: HookCluster, logins: readonly VolumeLogin[], docker: Docker): Promise<void> {
+export async function writeLogins(
+  cluster: HookCluster,
+  logins: readonly VolumeLogin[],
+  docker: Docker,
+  { mayLackAuthority = false } = {},
+): Promise<void> {
   const { prefix, nodes, poolers, server, tls } = cluster;
   const naming = namingOf(tls);
   const state = tls && (await findTls(prefix, docker)).state;
-  if (tls !== undefined && state === undefined)
+  if (tls !== undefined && state === undefined && !mayLackAuthority)
     throw new UserError(`no server of ${prefix} gives its CA; start the servers, then deploy again`);
   const policy = poolers && logins.some(({ role }) => role !== 'app') ? await readAccess(prefix, docker) : noRules;
   const { engines } = activeEngines(docker);
-  for (const { volume, uid, ...login } of logins) {
-    const identity = isCertificateSecret(login.password) ? await clientIdentity(login.role, login.password) : undefined;
-    const target = {
-      ...login,
-      ...(identity && { password: undefined, certificateDirectory: credentialsDirectory }),
-      session: 'read-write',
-      authority: tls && `${credentialsDirectory}/${authorityFile}`,
-    } as const;
-    const filesOn = ({ machine }: Engine) => {
+  for (const login of logins) {
+    const { volume, uid, role, database } = login;
+    const writing = { volume, image: server.image, uid };
+    const filesOn = ({ machine }: Engine, { password, identity }: Secret) => {
+      const target = {
+        role,
+        database,
+        password,
+        ...(identity && { certificateDirectory: credentialsDirectory }),
+        session: 'read-write',
+        authority: tls && `${credentialsDirectory}/${authorityFile}`,
+      } as const;
       const pooler = poolers?.find((one) => one.leads === 'primary' && one.machine === machine?.id);
       const pooled = (service: 'session' | 'pool') =>
-        pooler === undefined || poolersRefuse(policy, login.role, service)
+        pooler === undefined || poolersRefuse(policy, role, service)
           ? undefined
           : plainUrl({
               ...target,
@@ -105,15 +107,33 @@ export async function writeLogins(cluster: HookCluster, logins: readonly VolumeL
         ...(state && { [authorityFile]: trustedBy(state) }),
         ...filesOf(identity),
         url: plainUrl({ ...target, endpoints: nodes.map((node) => waysToServer(cluster, node, naming).inside) }),
-        password: target.password,
+        password,
         session_url: pooled('session'),
         pooler_url: identity === undefined ? pooled('pool') : undefined,
       };
     };
-    await Promise.all(
-      engines.map(async (engine) => writeFiles(filesOn(engine), { volume, image: server.image, uid }, engine)),
-    );
+    const known = login.password === undefined ? undefined : await secretOf(role, login.password);
+    const writeOn = async (engine: Engine) =>
+      writeFiles(filesOn(engine, known ?? (await keptSecret(login, writing, engine))), writing, engine);
+    await Promise.all(engines.map(writeOn));
   }
+}
+
+/** One of the two. */
+interface Secret {
+  readonly password?: string;
+  readonly identity?: ClientIdentity;
+}
+
+async function secretOf(role: string, password: string): Promise<Secret> {
+  return isCertificateSecret(password) ? { identity: await clientIdentity(role, password) } : { password };
+}
+
+async function keptSecret({ hasCertificate = false }: VolumeLogin, writing: Writing, engine: Engine): Promise<Secret> {
+  const read = async (name: string) =>
+    (await runWriter(`cd /credentials && { [ ! -e ${name} ] || cat ${name}; }`, '', writing, engine)) || pending;
+  if (!hasCertificate) return { password: await read('password') };
+  return { identity: { key: await read(clientFiles.key), certificate: await read(clientFiles.certificate) } };
 }
 
 function filesOf(identity: ClientIdentity | undefined) {
@@ -127,10 +147,8 @@ export async function updateCredentialsAuthority(
   all: Engines,
 ): Promise<void> {
   for (const engine of activeEngines(all).engines) {
-    for (const volume of await volumesOn(engine, prefix)) {
-      if (volume === credentialsVolume(prefix) || isRoleVolume(prefix, volume))
-        await writeFiles({ [authorityFile]: trustedBy(state) }, { volume, image }, engine);
-    }
+    for (const volume of await volumesOn(engine, prefix))
+      await writeFiles({ [authorityFile]: trustedBy(state) }, { volume, image }, engine);
   }
 }
 
@@ -143,7 +161,7 @@ export async function updateCredentialsAuthority(
  */
 export async function updateRolePassword(
   { prefix, containers }: { readonly prefix: string; readonly containers: readonly Container[] },
-  { role, password }: Pick<VolumeLogin, 'role' | 'password'>,
+  { role, password }: { readonly role: string; readonly password: string },
   all: Engines,
 ): Promise<string[]> {
   const update = async (engine: Engine) => {
@@ -165,9 +183,15 @@ export async function updateRolePassword(
   return [...new Set((await Promise.all(updates)).flat())];
 }
 
-/** The volumes whose names contain that of the credentials. */
+/** @throws UserError when a machine does not answer */
+export async function hasCredentials(prefix: string, all: Engines): Promise<boolean> {
+  const volumes = await Promise.all(activeEngines(all).engines.map(async (engine) => volumesOn(engine, prefix)));
+  return volumes.flat().length > 0;
+}
+
 async function volumesOn(engine: Engine, prefix: string): Promise<string[]> {
-  return (await engine.rows(['volume', 'ls', '--quiet', '--filter', `name=${credentialsVolume(prefix)}`])).flat();
+  const similar = await engine.rows(['volume', 'ls', '--quiet', '--filter', `name=${credentialsVolume(prefix)}`]);
+  return similar.flat().filter((volume) => volume === credentialsVolume(prefix) || isRoleVolume(prefix, volume));
 }
 
 interface Writing {
@@ -191,8 +215,8 @@ async function runWriter(script: string, input: string, { volume, image, uid }: 
     command: ['-c', script, ...(uid === undefined ? [] : ['write', String(uid)])],
     volumes: [`${volume}:/credentials`],
   };
-  const { ok, problem } = await engine.runContainer(writer, { input, deadline });
-  if (ok) return;
+  const { ok, stdout, problem } = await engine.runContainer(writer, { input, deadline });
+  if (ok) return stdout;
   throw new UserError(
     `volume ${volume} cannot be written: ${problem}; see "${dockerOn(engine)} info", then run this again`,
   );

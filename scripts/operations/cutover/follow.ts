@@ -15,7 +15,6 @@ import { followedKeysPath, keepFollowedKey, saveFollowedKeys } from '../backups/
 import { declarationRecord } from '../../access/declaration-record.js';
 import { reconcileAll } from '../reconcile/reconcile.js';
 import { followSource } from '../sites/followers.js';
-import { renewCredentials } from '../sites/inherit-secrets.js';
 import { whyOtherSystem } from '../sites/other-system.js';
 import { movedError } from '../sites/rules.js';
 import { findSourceArchive, isStandby, type Standby } from '../sites/source-archive.js';
@@ -77,7 +76,6 @@ export async function follow(live: Live, request: FollowRequest, report: Report)
   await followSource(cluster, next, { catalog, replaces: true }, { docker, report });
   // its servers have given their backup settings up by now
   await closeRecordedArchives({ prefix, docker });
-  await renewCredentials(live, report);
   return reconcileAll(applied, { report, storedBy });
 }
 

@@ -21,10 +21,11 @@ import { keepFollowedKey } from '../backups/followed-keys.js';
 import { configurePoolers } from '../clients/companions.js';
 import { declarationRecord, type AppliedDeclaration } from '../../access/declaration-record.js';
 import { reconcileAll, reconcileBeforeDeploy } from '../reconcile/reconcile.js';
+import { renewCredentials } from '../recovery/settle-passwords.js';
 import { fenceIfAsked, fenceSource } from '../sites/fence.js';
 import { sendSource } from '../sites/followers.js';
 import { formGroup, type Formation } from '../sites/form-group.js';
-import { inheritPasswords, renewCredentials } from '../sites/inherit-secrets.js';
+import { inheritPasswords } from '../sites/inherit-secrets.js';
 import { causesOf, onEach } from '../sites/node-steps.js';
 import { askerOf, prepareForced, preparePlanned, type Forced } from '../sites/prepare-promotion.js';
 import { withSource, type AskSource, type SourcePlace } from '../sites/reach-source.js';
@@ -179,7 +180,8 @@ async function completeCluster(applied: AppliedDeclaration, live: Live, report: 
   const { cluster, version: storedBy } = applied;
   await inheritPasswords(prefix, [], { docker, report });
   await refreshSecrets(docker, prefix);
-  await renewCredentials(live, report);
+  // clients need not wait for the reconciler, which does not get that far while a server is down
+  await renewCredentials(live, applied.catalog, report);
   const { containers } = await answeringObjects(prefix, docker);
   const { done, failed } = await onEach(cluster.nodes, async ({ id, container }) => {
     if (!containers.some(({ node, status }) => node === id && status === 'running'))

@@ -6,6 +6,7 @@ import { applyCatalog } from '../../catalog/apply.js';
 import { recordSource } from '../../state/archive-source.js';
 import { openPauseNote } from '../../access/pause-record.js';
 import { readProtection } from '../../access/protection.js';
+import { findTls } from '../../access/server-tls.js';
 import { nestedReport } from '../../lib/report.js';
 import { afresh } from '../../lib/one-reading.js';
 import { enforceCertificates } from '../access/client-authorities.js';
@@ -15,12 +16,13 @@ import { sendBackupSettings } from '../backups/backup-settings.js';
 import { awaitFirstBackup } from '../backups/first-backup.js';
 import { sealArchives } from '../backups/seal-archives.js';
 import { storePasswords } from '../backups/stored-passwords.js';
-import { updateCredentialsAuthority } from '../credentials/write-credentials.js';
+import { hasCredentials, updateCredentialsAuthority } from '../credentials/write-credentials.js';
 import { applyProtection } from '../protection/protect.js';
 import { updateExtensions } from '../extensions/update-extensions.js';
 import { preferPrimary } from '../leader/prefer.js';
 import { spreadPasswords } from '../shared/spread-passwords.js';
 import { enforceSettings } from '../members/enforce-settings.js';
+import { renewCredentials } from '../recovery/settle-passwords.js';
 import { reconcileSite } from '../sites/reconcile-site.js';
 import { applyTls } from '../tls/apply.js';
 import { upgradePostgres } from '../upgrade/upgrade.js';
@@ -67,6 +69,8 @@ export const steps: readonly Step[] = [
   { name: 'backups', hooks: ['join'], beforeDeploy: true, modes: withPrimary, run: backups },
   { name: 'replication', hooks: [], beforeDeploy: true, modes: withPrimary, run: repairReplication },
   { name: 'tls', hooks: ['join'], modes: withPrimary, run: tls },
+  // `site` and `tls` may have changed the CA. A deploy has its own hooks for the credentials volumes
+  { name: 'authority', hooks: [], modes: withReader, run: authority },
   // in a deploy, Check and the bootstrap have waited
   { name: 'servers', hooks: [], modes: withPrimary, run: awaitServers },
   // before a role is made. Version has it too, because no other hook runs when the last rule is deleted
@@ -82,6 +86,7 @@ export const steps: readonly Step[] = [
   { name: 'catalog', hooks: ['catalog'], modes: withPrimary, run: catalog },
   // Join has it too, because restored data may have other certificates than the rules that came with it
   { name: 'certificates', hooks: ['join', 'catalog'], modes: withReader, run: enforceCertificates },
+  { name: 'credentials', hooks: [], modes: withReader, run: credentials },
   // after all that it measures
   { name: 'takeover', hooks: ['version'], modes: withReader, run: takeover },
   { name: 'images', hooks: ['version'], modes: anySite, run: images },
@@ -115,15 +120,23 @@ async function backups({ cluster, hook, site, docker, report }: Run): Promise<vo
 }
 
 /** Also renews a certificate that expires soon. Only a deploy turns TLS off. */
-async function tls({ cluster, hook, storedBy, docker, report, withLive }: Run): Promise<void> {
+async function tls({ cluster, hook, storedBy, report, withLive }: Run): Promise<void> {
   if (hook === undefined && cluster.tls === undefined) return;
   const keepsUsersCertificate = storedBy !== undefined;
-  const state = await withLive(async (live) =>
+  await withLive(async (live) =>
     applyTls(cluster, { ...live, report, look: openWatch(live, live.clock), keepsUsersCertificate }),
   );
-  // that may have finished an interrupted change of the CA. A deploy has hooks for the credentials
-  if (hook === undefined && state !== undefined)
-    await updateCredentialsAuthority({ prefix: cluster.prefix, image: cluster.server.image }, state, docker);
+}
+
+async function authority({ cluster, docker }: Run): Promise<void> {
+  const { prefix, server } = cluster;
+  if (cluster.tls === undefined || !(await hasCredentials(prefix, docker))) return;
+  const { state } = await findTls(prefix, docker);
+  if (state !== undefined) await updateCredentialsAuthority({ prefix, image: server.image }, state, docker);
+}
+
+async function credentials(run: Run): Promise<void> {
+  await run.withLive(async (live) => renewCredentials(live, run.catalog, run.report));
 }
 
 /** Protect may have run in a deploy that failed before it stored its declaration, so the stored one releases nothing. */

@@ -3,19 +3,21 @@
  * archive lacks the former passwords and the CA, and the other volumes may be empty.
  */
 import { commandName } from '../../../base/commands.mjs';
+import { shownName, type Catalog } from '../../../cluster/catalog.js';
 import { isClusterRole } from '../../../cluster/settings/catalog.js';
 import { answeringObjects } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import { spreadServerRecords } from '../../access/server-records.js';
-import { findPassword } from '../../catalog/passwords.js';
-import { awaitPrimary } from '../../catalog/session.js';
+import { findPassword, isCertificateSecret } from '../../catalog/passwords.js';
+import { awaitPrimary, awaitReader, type Query } from '../../catalog/session.js';
 import { InterruptedError, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { acceptCertificates } from '../access/client-authorities.js';
 import { runIn } from '../../access/image/client.js';
 import { snippets } from '../../access/image/snippets.js';
 import { storePasswords } from '../backups/stored-passwords.js';
-import { updateRolePassword } from '../credentials/write-credentials.js';
+import { declaresCertificate } from '../credentials/deploy-credentials.js';
+import { hasCredentials, updateRolePassword } from '../credentials/write-credentials.js';
 import { spreadPasswords } from '../shared/spread-passwords.js';
 
 const deadline = 60_000;
@@ -25,7 +27,7 @@ export async function settlePasswords(live: Live, primary: string, report: Repor
   const { prefix, docker } = live;
   const rotate = commandName('rotate-password');
   await attempt(report, `a credentials volume may have a password that does not work, until ${rotate}`, async () =>
-    updateCredentials(live, report),
+    updateCredentials(live, await awaitPrimary(live), report),
   );
   await attempt(report, 'the archive may lack the passwords', async () => {
     // A server that got the backup settings before it was the primary would take its time. storePasswords() names a failure.
@@ -51,10 +53,21 @@ async function attempt(report: Report, risk: string, work: () => Promise<unknown
   });
 }
 
-/** Gives each credentials volume the password that its role has in the data. */
-export async function updateCredentials(live: Live, report: Report, awaitServer = awaitPrimary): Promise<void> {
+/** A source may have rotated a password since the last deploy, or a repair has created a role. A failure is a warning. */
+export async function renewCredentials(live: Live, catalog: Catalog | undefined, report: Report): Promise<void> {
+  await attempt(report, 'a credentials volume may have a former password', async () => {
+    if (await hasCredentials(live.prefix, live.docker))
+      await updateCredentials(live, await awaitReader(live), report, catalog);
+  });
+}
+
+/**
+ * Gives each credentials volume the password that its role has in the data.
+ *
+ * @param catalog leaves out the roles that do not log in as it declares yet, since their volumes have the declared files
+ */
+async function updateCredentials(live: Live, query: Query, report: Report, catalog?: Catalog): Promise<void> {
   const { prefix, docker } = live;
-  const query = await awaitServer(live);
   const chosen = await spreadPasswords(prefix, { docker, report });
   if (chosen === undefined) throw new Error('no server gives its secrets');
   const stored = Object.values(chosen.history).flat();
@@ -64,6 +77,9 @@ export async function updateCredentials(live: Live, report: Report, awaitServer 
   const { containers } = await answeringObjects(prefix, docker);
   for (const { role, verifier } of logins.filter(({ role }) => role === 'app' || !isClusterRole(role))) {
     const password = findPassword(stored, role, verifier);
-    if (password !== undefined) await updateRolePassword({ prefix, containers }, { role, password }, docker);
+    if (password === undefined || declaresCertificate(catalog, role) === !isCertificateSecret(password)) continue;
+    await attempt(report, `a credentials volume of role ${shownName(role)} may have a former password`, async () =>
+      updateRolePassword({ prefix, containers }, { role, password }, docker),
+    );
   }
 }

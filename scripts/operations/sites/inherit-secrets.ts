@@ -1,17 +1,12 @@
 /** Gives a standby cluster the passwords and the CA of its source, which the archive keeps (stored-passwords.ts). */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { StoredRole } from '../../access/held-secrets.js';
-import type { Live } from '../../access/open.js';
 import { recoverFromServers } from '../../access/recover-secrets.js';
 import { copyTls } from '../../access/server-tls.js';
-import { awaitReader } from '../../catalog/session.js';
-import { InterruptedError, messageOf } from '../../lib/errors.js';
-import type { Report } from '../../lib/report.js';
 import { fitsVerifier } from '../../lib/verifier.js';
 import type { Archive } from '../../state/archives.js';
 import { passwordsAmong } from '../backups/stored-passwords.js';
 import { recordPasswords, spreadPasswords } from '../shared/spread-passwords.js';
-import { updateCredentials } from '../recovery/settle-passwords.js';
 import { sendTlsAtOnce } from '../tls/apply.js';
 import { authoritiesIn } from '../backups/stored-authority.js';
 import type { Tools } from '../shared/tools.js';
@@ -53,12 +48,4 @@ export async function inheritPasswords(prefix: string, stored: readonly string[]
     tools,
     (['app', 'postgres'] as const).filter((role) => fit[role].length > 0),
   );
-}
-
-/** The source may have rotated a password since the deploy that wrote the credentials. A failure is a warning. */
-export async function renewCredentials(live: Live, report: Report): Promise<void> {
-  await updateCredentials(live, report, awaitReader).catch((error: unknown) => {
-    if (error instanceof InterruptedError) throw error;
-    report.note(`warning: a credentials volume may have a former password: ${messageOf(error)}`);
-  });
 }

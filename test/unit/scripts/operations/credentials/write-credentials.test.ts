@@ -7,7 +7,7 @@ import type { Docker } from '../../../../../scripts/access/docker.js';
 import type { Engine } from '../../../../../scripts/access/engine.js';
 import { serverLines } from '../../../../../scripts/state/tls-state.js';
 import { serverText } from '../../../../../scripts/operations/access/send.js';
-import { writeCredentials, writeLogins } from '../../../../../scripts/operations/credentials/write-credentials.js';
+import { writeLogins } from '../../../../../scripts/operations/credentials/write-credentials.js';
 import { issued } from '../../../../support/certificates.js';
 import { container, fakeDocker, fakeEngine, ok } from '../../fakes.js';
 import { declared, newHome } from '../tls/world.js';
@@ -32,6 +32,8 @@ function engineWith(name: string, machine?: Machine): Engine {
   return engine;
 }
 
+const ofApp = (password: string) => [{ volume: 'volume', role: 'app', database: 'app', password }];
+
 function filesIn(volume: string): Record<string, string> {
   const names = readdirSync(join(home, volume)).sort();
   return Object.fromEntries(names.map((name) => [name, readFileSync(join(home, volume, name), 'utf8')]));
@@ -39,11 +41,11 @@ function filesIn(volume: string): Record<string, string> {
 
 it('has the URLs of the poolers in the volume only while there are poolers', async () => {
   const docker: Docker = { ...fakeDocker([], () => ok()), engines: [engineWith('volume')] };
-  const secrets = { application_password: String.raw`a\n%s` };
-  await writeCredentials(declared({}), secrets, docker);
+  const password = String.raw`a\n%s`;
+  await writeLogins(declared({}), ofApp(password), docker);
   expect(Object.keys(filesIn('volume'))).toEqual(['password', 'pooler_url', 'session_url', 'url']);
-  await writeCredentials(declared({ pooler: false }), secrets, docker);
-  expect(filesIn('volume')).toEqual({ password: secrets.application_password, url: expect.any(String) as unknown });
+  await writeLogins(declared({ pooler: false }), ofApp(password), docker);
+  expect(filesIn('volume')).toEqual({ password, url: expect.any(String) as unknown });
 });
 
 it("gives each machine the CA, the servers' addresses and its own poolers", async () => {
@@ -54,7 +56,7 @@ it("gives each machine the CA, the servers' addresses and its own poolers", asyn
   const cluster = declared({ hosts: { 1: 'root@10.0.0.1', 2: 'root@10.0.0.2' }, postgresPort: 5500 });
   const [first, second] = cluster.machines ?? [];
   const docker: Docker = { ...servers, engines: [engineWith('one', first), engineWith('two', second)] };
-  await writeCredentials(cluster, { application_password: 'x' }, docker);
+  await writeLogins(cluster, ofApp('x'), docker);
   const options = 'sslmode=verify-full&sslrootcert=/run/db/ca.crt';
   expect(filesIn('one')).toEqual({
     'ca.crt': identity.authority,

@@ -41,6 +41,8 @@ describe('a step follows what it depends on', () => {
     ['upgrade', 'companions', 'their verdict fails while an upgrade has tasks left'],
     ['upgrade', 'catalog', 'roles and databases are applied to the new version'],
     ['catalog', 'certificates', 'a certificate belongs to a role'],
+    ['tls', 'authority', 'the volumes get the CA that the servers have'],
+    ['catalog', 'credentials', 'a role that it creates has a new password'],
     ['restarts', 'preference', 'a restart moves the primary'],
     ['upgrade', 'preference', 'the new group has no preference'],
   ])('%s precedes %s: %s', async (first, second) => {

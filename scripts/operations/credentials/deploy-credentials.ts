@@ -1,0 +1,106 @@
+/**
+ * What a deploy writes into the credentials volumes. A cluster that is demoted or follows another may not know a secret
+ * or its CA, and needs the deploy to get them. So it gets all other files, and the reconciler adds the rest later.
+ */
+import { commandName } from '../../../base/commands.mjs';
+import { shownName, type Catalog } from '../../../cluster/catalog.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { roleVolume, type RoleLogin } from '../../../cluster/role-credentials.js';
+import { credentialsVolume } from '../../../cluster/topology.js';
+import { declarationRecord } from '../../access/declaration-record.js';
+import type { Live } from '../../access/open.js';
+import { readServerRecords } from '../../access/server-records.js';
+import { isPassive, readSiteIfKnown, type Site } from '../../access/site.js';
+import { isCertificateSecret, readLogins, unknownRolePassword, type Login } from '../../catalog/passwords.js';
+import { awaitReader } from '../../catalog/session.js';
+import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { fitsVerifier } from '../../lib/verifier.js';
+import { changedPassword, isPlaceholder, unknownPassword } from '../../state/secrets.js';
+import { writeLogins, type VolumeLogin } from './write-credentials.js';
+
+/** Those of role `app`. @throws UserError */
+export async function deployCredentials(cluster: HookCluster, live: Live, report: Report): Promise<void> {
+  const { prefix } = cluster;
+  if (live.secrets === undefined)
+    throw new UserError(`no server of ${prefix} gives its secrets; start the servers, then deploy again`);
+  const password = live.secrets.application_password;
+  const login = { volume: credentialsVolume(prefix), role: 'app', database: 'app', password };
+  if (isPassive(await siteOf(cluster, live)))
+    return writeKnown(cluster, [isPlaceholder(password) ? { ...login, password: undefined } : login], live, report);
+  if (isPlaceholder(password))
+    throw new UserError(`the credentials were not written: ${unknownPassword(prefix)}, then deploy again`);
+  const query = await awaitReader(live);
+  // not by a login, which would also fail while the role or its database is closed on purpose
+  const [app] = await query<{ verifier: string }>(
+    "select coalesce(rolpassword, '') as verifier from pg_authid where rolname = 'app'",
+  );
+  if (app !== undefined && !fitsVerifier(password, app.verifier))
+    throw new UserError(`the credentials were not written: ${changedPassword(prefix)}, then deploy again`);
+  return writeLogins(cluster, [login], live.docker);
+}
+
+/** Those of declared roles. Call it after the hook Catalog. @throws UserError */
+export async function deployRoleCredentials(
+  cluster: HookCluster,
+  wanted: readonly RoleLogin[],
+  live: Live,
+  report: Report,
+): Promise<void> {
+  const { prefix } = cluster;
+  const site = await siteOf(cluster, live);
+  const roles = wanted.map(({ role }) => role);
+  const read = async () => readLogins(roles, live, await awaitReader(live));
+  const loginsWith = (known: ReadonlyMap<string, Login> | undefined) =>
+    wanted.map((login) => ({
+      ...login,
+      volume: roleVolume(prefix, login),
+      password: known?.get(login.role)?.password,
+    }));
+  if (!isPassive(site)) {
+    const logins = loginsWith(await read());
+    const unknown = logins.find(({ password }) => password === undefined);
+    if (unknown !== undefined)
+      throw new UserError(`the credentials were not written: ${unknownRolePassword(unknown.role)}; then deploy again`);
+    return writeLogins(cluster, logins, live.docker);
+  }
+  const warn = (error: unknown) => {
+    if (error instanceof InterruptedError) throw error;
+    report.note(`warning: no server can be asked for its roles: ${messageOf(error)}`);
+    return undefined;
+  };
+  // a demoted cluster answers no SQL
+  const known = site.following === undefined ? undefined : await read().catch(warn);
+  const catalog = (await readServerRecords(prefix, live.docker)).get(declarationRecord)?.catalog;
+  const logins = loginsWith(known).map(({ password, ...login }) => {
+    // the source's role may log in another way than it will after a promotion
+    const hasCertificate = declaresCertificate(catalog, login.role) ?? false;
+    return {
+      ...login,
+      hasCertificate,
+      password: isCertificateSecret(password) === hasCertificate ? password : undefined,
+    };
+  });
+  return writeKnown(cluster, logins, live, report);
+}
+
+/** Undefined unless `role` is declared. */
+export function declaresCertificate(catalog: Catalog | undefined, role: string): boolean | undefined {
+  const declared = catalog?.roles.find(({ name }) => name === role);
+  return declared && declared.clientCertificate === true;
+}
+
+/** No deploy of a passive cluster comes this far without `standbyOf`. */
+async function siteOf({ prefix, standbyOf }: HookCluster, { docker }: Live): Promise<Site> {
+  return standbyOf === undefined ? {} : readSiteIfKnown(prefix, docker);
+}
+
+async function writeKnown(cluster: HookCluster, logins: readonly VolumeLogin[], live: Live, report: Report) {
+  await writeLogins(cluster, logins, live.docker, { mayLackAuthority: true });
+  for (const role of new Set(logins.filter(({ password }) => password === undefined).map(({ role }) => role))) {
+    report.note(
+      `warning: the secret of role ${shownName(role)} is not known here, so its credentials may not work until ` +
+        `${commandName('follow')} or ${commandName('promote')} finds or creates the role`,
+    );
+  }
+}
