@@ -20,12 +20,16 @@ function lastLeaders(input: ReviewInput, facts: Facts): readonly number[] {
   const { nodes } = input.changes;
   const declared = declaredVoters(input.changes, { voters });
   if (first || upgradeOf(input) !== undefined) return declared.slice(0, 1);
-  const staying = declared.filter((id) => input.changes.deployed.includes(id));
+  const staying = declared.filter((id) => voters.includes(id));
   if (primary === undefined) return staying;
   if (!nodes.some((node) => node.id === primary.id && isTouched(node))) return [primary.id];
-  const { primaryFirst, lowersLater } = partition(input.changes, facts);
+  const { primaryFirst, lowersLater, restarted } = partition(input.changes, facts);
+  // new servers join after the roll, and before the restarts
+  const candidates = lowersLater || restarted.some(({ id }) => id === primary.id) ? declared : staying;
   // the leader restarts in place then, and any server may take over
-  return primaryFirst || lowersLater ? staying : staying.filter((id) => id !== primary.id);
+  if (primaryFirst || lowersLater) return candidates;
+  const others = candidates.filter((id) => id !== primary.id);
+  return others.length === 0 ? [primary.id] : others;
 }
 
 export function isPaused({ situation }: ReviewInput, { primary }: Facts): boolean {

@@ -42,11 +42,14 @@ export function procedureOf(changes: ClusterChanges, facts: Facts): Procedure {
   // no write waits for a report replica
   const votes = (node: NodeChange) => facts.voters.includes(node.id) || !(node.reportReplica ?? getsVote(node));
   const voting = { ...cycled, replaced: cycled.replaced.filter(votes), removed: cycled.removed.filter(votes) };
+  // new servers join after the roll, and before the restarts
+  const joined = parts.replaced.length === 0 && parts.restarted.length > 0 ? parts.added.filter(votes) : [];
+  const meanwhile = { ...facts, voters: [...new Set([...facts.voters, ...joined.map(({ id }) => id)])] };
   return {
     atOnce: first ? 0 : maxUnavailable(cycled, facts),
     steps: first ? firstSteps(changes) : stepsOf(parts, changes, facts),
-    ...leadershipOf(voting, facts),
-    ...writesOf(voting, facts),
+    ...leadershipOf(voting, meanwhile),
+    ...writesOf(voting, meanwhile),
   };
 }
 

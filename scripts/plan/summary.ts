@@ -3,7 +3,7 @@ import { newestVersion } from '../../cluster/postgres-version.js';
 import { toleratedFailures } from '../../cluster/quorum.js';
 import { byAction, changesVersion, logicalChange, type ClusterChanges, type DataAction } from './changes.js';
 import { placementClauses } from './preferred-primary.js';
-import type { Procedure } from './procedure.js';
+import { gaps, type Procedure } from './procedure.js';
 import { declaredVoters, isForReports, reportReplicaClauses } from './report-replicas.js';
 import type { Level } from './review.js';
 import type { Facts, ReviewInput } from './situation.js';
@@ -127,9 +127,9 @@ function dataClause(
 
 function writesClause(
   { interrupts, leadershipMoves, movesAgain, longestWait }: Procedure,
-  { up, primary, voters }: Facts,
+  { up, primary }: Facts,
 ): string {
-  const time = voters.length === 2 ? 'for a second or so' : 'for some tenths of a second';
+  const time = longestWait === gaps.switchoverOfTwo.longest ? 'for a second or so' : 'for some tenths of a second';
   if (up !== undefined && primary === undefined) return 'writes do not go through now';
   if (interrupts && longestWait !== null) return `reads and writes stop for about ${longestWait / 1000} s`;
   if (interrupts) return 'writes stop for some seconds meanwhile';

@@ -3,7 +3,7 @@ import type { ClusterView } from '../../../../scripts/access/view.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
 import { reviewText } from '../../../../scripts/plan/markdown.js';
 import { review, type Review } from '../../../../scripts/plan/review.js';
-import type { ReviewInput } from '../../../../scripts/plan/situation.js';
+import { withRestarts, type ReviewInput } from '../../../../scripts/plan/situation.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
 import { machinesAcross } from '../fake-machines.js';
 import { healthyView, withNode } from '../fakes.js';
@@ -162,6 +162,35 @@ describe('the review of preferredPrimary', () => {
     const { verdict, procedure } = reviewed(prefers('1'), roll, { preferred: [1] });
     expect(verdict).toContain('writes wait up to twice');
     expect(procedure.steps.at(-1)).toMatch(/^pgraft-primary \(preferred\)/);
+  });
+
+  it.each([
+    [1, 3, 1, 'no'],
+    [1, 3, 3, 'yes'],
+    [1, 2, 2, 'yes'],
+    [2, 3, 3, 'yes'],
+    [3, 5, 5, 'yes'],
+  ])('of a growth from %i to %i that prefers server %i, with a roll or without', (before, nodes, id, moves) => {
+    for (const rolled of [{}, roll]) {
+      const { procedure } = reviewed({ nodes: before }, { nodes, ...rolled, ...prefers(`${id}`) }, { preferred: [id] });
+      expect(procedure.leadershipMoves).toBe(moves);
+      expect(procedure.steps.at(-1)?.includes('(preferred): takes over')).toBe(moves === 'yes');
+    }
+  });
+
+  it('times the switchover by the servers that there are after a growth', () => {
+    const growth = (before: number, nodes: number) =>
+      reviewed({ nodes: before }, { nodes, ...prefers(`${nodes}`) }, { preferred: [nodes] }).verdict;
+    expect(growth(1, 2)).toContain('for a second or so');
+    expect(growth(2, 3)).toContain('for some tenths of a second');
+  });
+
+  it('lets a new server take over in a restart, which follows the growth', () => {
+    const one = { ...deployed, nodes: 1 };
+    const grown = changesOf('pgraft', readPlan(planOf(one, { ...deployed, ...prefers('1') })));
+    const changes = withRestarts(grown, [{ container: 'pgraft-primary', settings: ['cron.timezone'] }]);
+    expect(reviewed(one, {}, { changes }).procedure).toMatchObject({ leadershipMoves: 'yes', interrupts: false });
+    expect(reviewed(one, {}, { changes, preferred: [1] }).verdict).toContain('writes wait up to twice');
   });
 
   it('reckons with a primary that restarts in place', () => {
