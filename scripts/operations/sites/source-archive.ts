@@ -51,9 +51,10 @@ export async function findSourceArchive(cluster: Standby, { present, name }: Cho
   const content = await openStores(source, reader, prefix)({ s3 });
   const chosen = chooseName(content, { source, name, where: storeText({ s3 }, source) });
   const sealed = content.sealed.filter((one) => one.name === chosen).map(({ text }) => text);
+  const [unsealed] = present?.name === chosen ? [] : await unseal(sealed, readPrivateKeys());
   const key =
     known.find((one) => one.name === chosen) ??
-    (await unseal(sealed, readPrivateKeys()))[0] ??
+    unsealed ??
     readFollowedKeys(prefix, source).find((one) => one.name === chosen);
   if (key === undefined)
     throw new UserError(
@@ -61,7 +62,14 @@ export async function findSourceArchive(cluster: Standby, { present, name }: Cho
         `${archivesPath(source)}, as ${commandName('backups')} does for that cluster`,
     );
   const archive = { name: chosen, encryption: key.encryption, s3 };
-  expectLibraries(cluster, key);
+  // each deploy of the source seals its settings again, while a copy of its backups.json may be of any age
+  if (unsealed?.source !== undefined) expectLibraries(cluster, unsealed);
+  else
+    expectLibraries(
+      cluster,
+      key,
+      `. If ${archivesPath(source)} is outdated, renew it with ${commandName('backups')} for that cluster`,
+    );
   const system = await expectBackup(cluster, archive);
   const stored = content.archives.map((one) => one.name);
   return { archive, demotedFor: content.demoted.get(chosen), stored, system, upgrades: content.upgrades };
@@ -109,7 +117,7 @@ function chooseName(
   );
 }
 
-function expectLibraries({ server, standbyOf }: Standby, { source }: Pick<Archive, 'source'>): void {
+function expectLibraries({ server, standbyOf }: Standby, { source }: Pick<Archive, 'source'>, doubt = ''): void {
   const lacks = (needed: readonly string[] = [], declared: readonly string[] = []) =>
     needed.filter((one) => !declared.includes(one));
   const missing = Object.entries({
@@ -118,7 +126,7 @@ function expectLibraries({ server, standbyOf }: Standby, { source }: Pick<Archiv
   }).flatMap(([setting, names]) => (names.length === 0 ? [] : [`${names.join(', ')} to ${setting}`]));
   if (missing.length > 0)
     throw new UserError(
-      `the data of cluster ${standbyOf.cluster} may need what this cluster lacks; add ${missing.join(' and ')}, and deploy`,
+      `the data of cluster ${standbyOf.cluster} may need what this cluster lacks; add ${missing.join(' and ')}, and deploy${doubt}`,
     );
 }
 

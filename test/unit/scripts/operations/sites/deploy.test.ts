@@ -1,8 +1,12 @@
-import { describe, expect, it } from 'vitest';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { describe, expect, it, vi } from 'vitest';
+import { defaultBackupSettings } from '../../../../../cluster/settings/backup.js';
 import { siteRecord } from '../../../../../scripts/access/site.js';
 import { openRollingUpdateLock } from '../../../../../scripts/lib/rolling-update-lock.js';
 import { awaitTurn, beginSite, endTurn } from '../../../../../scripts/operations/sites/reconcile-site.js';
 import { refuseDemotedArchive, refusePassiveSite } from '../../../../../scripts/operations/sites/refuse-recovery.js';
+import { currentArchive, keepArchive } from '../../../../../scripts/state/archives.js';
+import { seal, sealedFileName } from '../../../../../scripts/state/sealed-keys.js';
 import type { Context, FakeSite } from '../../fake-site.js';
 import { recordOf, twoSites, type TwoSites } from './two-sites.js';
 
@@ -72,6 +76,26 @@ describe('a deploy with standbyOf', () => {
     arrange(sites);
     await expect(begin(sites, sites.west)).rejects.toThrow(refusal);
     expect(sites.world.changes).toEqual([]);
+  });
+
+  it("needs the libraries that the store has sealed, and not those of an old copy of the source's backups.json", async () => {
+    const sites = beforeFirstDeploy();
+    const key = await generateIdentity();
+    const recipients = [await identityToRecipient(key)];
+    const needing = (...preloadLibraries: string[]) => ({
+      ...{ name: sites.archive, encryption: '', ...currentArchive('east') },
+      source: { packages: [], preloadLibraries, backup: defaultBackupSettings },
+    });
+    const store = async (...libraries: string[]) =>
+      sites.world.storeFiles.set(sealedFileName(needing(), recipients), await seal(needing(...libraries), recipients));
+    keepArchive('east', needing('pg_cron'));
+    await store('pgaudit');
+    const withoutKey = await begin(sites, sites.west).catch(String);
+    vi.stubEnv('PGRAFT_AGE_KEY', key);
+    await expect(begin(sites, sites.west)).rejects.toThrow(/add pgaudit to preloadLibraries, and deploy$/);
+    await store();
+    await expect(begin(sites, sites.west)).resolves.toBe(true);
+    expect(withoutKey).toMatch(/add pg_cron to preloadLibraries.*backups.json is outdated/);
   });
 
   it('begins again after a loss during the promotion, but not once its own archive has later commits', async () => {
