@@ -1,12 +1,12 @@
 /** Generates the list of exports in docs/reference/package.md. Pure. */
+import { withGeneratedParagraph } from './generated-paragraph.js';
+
 const begin = '<!-- generated from index.ts -->';
 
 /** `page` with the current list as the paragraph after its marker. @param index the text of index.ts */
 export function withExportsList(page: string, index: string): string {
-  const [before = '', after] = page.split(begin);
-  if (after === undefined) throw new Error(`the page lacks the line ${begin}`);
   const names = exportedNames(index).map((name) => `\`${name}\``);
-  return `${before}${begin}\n\n${names.join(', ')}.\n${after.replace(/^\s*(.+\n)*/, '')}`;
+  return withGeneratedParagraph(page, begin, `${names.join(', ')}.`);
 }
 
 function exportedNames(index: string): string[] {

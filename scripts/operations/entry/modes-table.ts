@@ -1,5 +1,6 @@
 /** Generates the table of commands and modes in docs/reference/commands.md. */
 import { modes } from '../../access/mode.js';
+import { withGeneratedParagraph } from '../../lib/generated-paragraph.js';
 import { commandModes } from './command-modes.js';
 
 const begin = '<!-- generated from scripts/operations/entry/command-modes.ts -->';
@@ -14,8 +15,6 @@ export function withModesTable(page: string): string {
   }
   const rows = [...groups].map(([refusedIn, names]) => [names.join(', '), refusedIn]);
   const head = ['commands', 'refused while the cluster is'];
-  const table = [head, head.map(() => '-'), ...rows].map((cells) => `| ${cells.join(' | ')} |\n`).join('');
-  const [before = '', after] = page.split(begin);
-  if (after === undefined) throw new Error(`the page lacks the line ${begin}`);
-  return `${before}${begin}\n\n${table}${after.replace(/^\s*(\|.*\n)*/, '\n')}`;
+  const table = [head, head.map(() => '-'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+  return withGeneratedParagraph(page, begin, table);
 }
