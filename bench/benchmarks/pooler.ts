@@ -2,7 +2,7 @@
 import pg from 'pg';
 import { ask } from '../../test/cluster/pooler-clients.js';
 import { eventually } from '../../test/support/eventually.js';
-import { docker, mustRun } from '../../test/support/shell.js';
+import { addressFormat, docker, mustRun } from '../../test/support/shell.js';
 import { Writers } from '../../test/support/writers.js';
 import type { BenchCluster } from '../cluster.js';
 import type { Benchmark, Series, Tools } from '../kit.js';
@@ -21,7 +21,6 @@ const idle = 2_000;
 /** Of the rate of a bare PgBouncer. */
 const leastShare = 0.9;
 const deadline = 60_000;
-const address = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';
 
 const cases = { throughput: measureThroughput, switchover: measureSwitchovers, kill: measureKills };
 
@@ -52,7 +51,7 @@ async function measureThroughput(url: string, tools: Tools): Promise<Series[]> {
   const { cluster } = tools;
   const pool = await poolerOf(cluster);
   const image = await docker('inspect', '--format', '{{.Image}}', pool);
-  const server = await docker('inspect', '--format', address, await primaryOf(cluster));
+  const server = await docker('inspect', '--format', addressFormat, await primaryOf(cluster));
   const rates = await compareRates(tools, {
     ours: { name: 'pool', url: inside(url, pool) },
     bare: { name: 'bare PgBouncer', run: barePgbouncer(image, server, url) },

@@ -5,7 +5,7 @@ import { outcomeOf } from '../support/declared-roles.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { ensureImage } from '../support/image.js';
-import { docker, run } from '../support/shell.js';
+import { addressFormat, docker, run } from '../support/shell.js';
 
 const net = `172.30.${(process.pid % 200) + 20}`;
 /** Docker gives the cluster's containers the first addresses, and the gateway the very first. */
@@ -103,8 +103,7 @@ const isHealthy = async () =>
     120_000,
   );
 
-const addressOf = async (name: string) =>
-  docker('inspect', '--format', '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}', project.container(name));
+const addressOf = async (name: string) => docker('inspect', '--format', addressFormat, project.container(name));
 
 const containerIds = async () => docker('ps', '--quiet', '--filter', `label=pgraft.cluster=${project.prefix}`);
 

@@ -16,7 +16,7 @@ import { companyCertificate } from '../support/certificates.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { buildImage, ensureImage } from '../support/image.js';
-import { run } from '../support/shell.js';
+import { addressFormat, run } from '../support/shell.js';
 import { askAsApplication, installPools, PooledApplication } from './applications/pooled.js';
 import { closePorts } from './guide.js';
 import { commandDeadline, containersOn, Operator } from './operator.js';
@@ -188,7 +188,7 @@ it("from outside the guide's firewall no port of ours answers", async () => {
   const listening = await host.run(['ss', '--no-header', '--listening', '--tcp', '--numeric']);
   const ports = [...new Set(listening.match(new RegExp(`(?<=${host.address}:)\\d+`, 'g')))].sort();
   expect(ports).toEqual(['5432', '6432', '6433', '6777', '7001', '8008', '9187']);
-  const address = ['inspect', '--format', '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}'];
+  const address = ['inspect', '--format', addressFormat];
   const pooler = await host.docker(...address, `${operator.prefix}-rw-2`);
   // a neighbour can route to the containers themselves
   await bastion.run(['ip', 'route', 'add', subnet, 'via', host.address]);

@@ -72,7 +72,7 @@ export class Operator {
 
   /** Commands of the manual, with the test's prefix. @throws Error with their output when one fails */
   async type(script: string): Promise<void> {
-    const typed = withProgram(script, 'node pgraft_cluster.mjs');
+    const typed = withProgram(script, this.project.directory);
     succeeded(await this.run(['bash', '-ec', typed.replaceAll(/(?<!\.)\bpgraft\b/g, this.prefix)]));
   }
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { ensureImage } from '../support/image.js';
-import { blockIn, withProgram } from '../support/page-blocks.js';
+import { blockIn } from '../support/page-blocks.js';
 import { storeKeys } from '../support/s3-store.js';
 import { eventuallyAsk, psql } from './application.js';
 import { closePorts } from './guide.js';
@@ -46,7 +46,7 @@ it('has every row and the same password on the three machines, and the old one a
   const ask = async (text: string) => psql((command) => rig.host(1).inNetwork(command), oldUrl, text);
   expect(await ask(`create table orders as select generate_series(1, ${rows}) as id`)).toMatchObject({ status: 0 });
   await old.must('backup');
-  const block = withProgram(blockIn('guide/sites.md', 'From one machine to three'), 'node scripts/run.mjs');
+  const block = blockIn('guide/sites.md', 'From one machine to three');
   const [follow = '', promote = ''] = block.replaceAll('../old', `'${old.project.directory}'`).split(/^(?=.*promote)/m);
   await next.type(follow);
   expect(await next.must('status')).toContain(`a standby of cluster ${old.prefix}`);

@@ -1,5 +1,5 @@
 /** The code blocks of the manual, for tests that type them. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The first code block in that language under a heading of the page, without prompts. @param path below docs/ */
@@ -11,7 +11,13 @@ export function blockIn(path: string, heading: string, language = 'console'): st
   return block.replaceAll(/^\$ /gm, '');
 }
 
-/** npx would take a second to find the program, and ask the registry if it does not. @param program a command line */
-export function withProgram(block: string, program: string): string {
-  return block.replaceAll('npx pgraft-cluster', program);
+/** npx would take a second to find the program, and ask the registry if it does not. @param directory of the app or checkout */
+export function withProgram(block: string, directory: string): string {
+  const installed = join('node_modules', 'pgraft-cluster');
+  if (existsSync(join(directory, installed)))
+    return block.replaceAll('npx pgraft-cluster', `node ${installed}/pgraft_cluster.mjs`);
+  // as ClusterProject.start(): for these two the launcher runs the setup, which would rebuild what other tests use
+  return block
+    .replaceAll(/npx pgraft-cluster(?= (?:start|deploy)\b)/g, 'node scripts/run.mjs')
+    .replaceAll('npx pgraft-cluster', 'node pgraft_cluster.mjs');
 }

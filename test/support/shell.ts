@@ -117,3 +117,6 @@ export async function docker(...args: string[]): Promise<string> {
 export async function dockerLines(...args: string[]): Promise<string[]> {
   return (await docker(...args)).split('\n').filter((line) => line !== '');
 }
+
+/** For `docker inspect --format`: the address of a container that is in one network. */
+export const addressFormat = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';

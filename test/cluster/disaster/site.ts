@@ -1,15 +1,6 @@
 /** A machine that can be lost, what is kept elsewhere, and docs/guide/disaster-recovery.md to type on the next one. */
 import { createHash } from 'node:crypto';
-import {
-  chownSync,
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-} from 'node:fs';
+import { chownSync, copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pg from 'pg';
@@ -51,9 +42,7 @@ export class Site {
       .replaceAll('/media/safe/backups.json', this.keys)
       .replaceAll('/srv/backups', this.folder)
       .replaceAll('sudo ', '');
-    const installed = join('node_modules', 'pgraft-cluster');
-    const root = existsSync(join(this.directory, installed)) ? installed : '.';
-    return this.shell(`set -e\n${withProgram(script, `node ${root}/pgraft_cluster.mjs`)}`);
+    return this.shell(`set -e\n${withProgram(script, this.directory)}`);
   }
 
   file(name: string): string {

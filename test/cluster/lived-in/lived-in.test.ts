@@ -38,14 +38,13 @@ const startPlain = async () => PlainServer.start(`${sites.app.prefix}-plain`, `$
 
 /** Types the blocks under these headings in one shell, with the commands of an app. @param names what the reader fills in */
 async function type(page: string, headings: readonly string[], names: Record<string, string> = {}): Promise<string> {
-  const command = 'node node_modules/pgraft-cluster/pgraft_cluster.mjs';
+  const { env, directory } = sites.app;
   const script = Object.entries(names)
     .reduce(
       (text, [name, value]) => text.replaceAll(name, value),
-      withProgram(headings.map((heading) => blockIn(page, heading, 'sh')).join('\n'), command),
+      withProgram(headings.map((heading) => blockIn(page, heading, 'sh')).join('\n'), directory),
     )
     .replace('search_path = public;', 'search_path = public, util;');
-  const { env, directory } = sites.app;
   const own = { PATH: [tools, env['PATH']].join(delimiter), PGRAFT_PREFIX: sites.prefix(serving) };
   const { status, output } = await run('bash', ['-e', '-c', script], {
     cwd: directory,

@@ -2,7 +2,7 @@
 import { eventually } from '../../support/eventually.js';
 import { ensureImageFor } from '../../support/image.js';
 import { wholeProps } from '../../support/lived-in/declaration.js';
-import { docker } from '../../support/shell.js';
+import { addressFormat, docker } from '../../support/shell.js';
 
 const { packages, preloadLibraries, postgresSettings } = wholeProps();
 const settings = { ...postgresSettings, shared_preload_libraries: preloadLibraries.join(), fsync: 'off' };
@@ -38,12 +38,7 @@ export class PlainServer {
       'bash',
       ...options,
     );
-    const address = await docker(
-      'inspect',
-      '-f',
-      '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}',
-      container,
-    );
+    const address = await docker('inspect', '-f', addressFormat, container);
     const server = new PlainServer(container, address);
     await eventually(container, async () => server.sql('select 1', 'postgres'), Boolean, 120_000);
     return server;

@@ -12,7 +12,7 @@ import {
   watchfulCode,
 } from '../../support/extended-database.js';
 import { blockIn, withProgram } from '../../support/page-blocks.js';
-import { docker, dockerLines, mustRun, run } from '../../support/shell.js';
+import { addressFormat, docker, dockerLines, mustRun, run } from '../../support/shell.js';
 
 const deadline = 10 * 60_000;
 vi.setConfig({ testTimeout: deadline, hookTimeout: 2 * deadline });
@@ -48,8 +48,7 @@ async function psql(url: string, text: string): Promise<string> {
 async function type(page: string, headings: readonly string[], edit = (script: string) => script): Promise<string> {
   const script = edit(headings.map((heading) => blockIn(page, heading, 'sh')).join('\n'));
   const env = { PATH: [tools, process.env['PATH']].join(delimiter) };
-  // as ClusterProject.start(): the setup would rebuild what other tests use
-  const typed = withProgram(script, 'node scripts/run.mjs');
+  const typed = withProgram(script, project.directory);
   const { status, output } = await project.run('bash', ['-e', '-c', typed], { env, deadline });
   expect(status, output).toBe(0);
   return output;
@@ -75,8 +74,7 @@ beforeAll(async () => {
       -c shared_preload_libraries=timescaledb -c timescaledb.max_background_workers=0`;
   const place = ['--name', project.container('old'), '--network', `${project.prefix}-network`, '--no-healthcheck'];
   await docker('run', '--detach', ...place, '--entrypoint', 'bash', image, '-c', start);
-  const address = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';
-  oldAddress = await docker('inspect', '-f', address, project.container('old'));
+  oldAddress = await docker('inspect', '-f', addressFormat, project.container('old'));
   await eventually('the old server', async () => psql(oldUrl('postgres'), 'select 1'), Boolean, 120_000);
   const made = ['shop', 'maps', 'feed'].map((name) => `create database ${name} owner shop;`).join('');
   await psql(oldUrl('postgres'), `create role shop; ${made}`);

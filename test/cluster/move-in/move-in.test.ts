@@ -52,7 +52,7 @@ async function type(database: string, heading: string): Promise<Ended> {
     .replace(/^OLD=.*/m, `OLD='${old.url()}'`)
     .replaceAll(/(dbname=|--database )shop/g, `$1${database}`);
   const env = { PATH: [tools, process.env['PATH']].join(delimiter) };
-  return project.run('bash', ['-e', '-c', withProgram(script, 'node scripts/run.mjs')], { env });
+  return project.run('bash', ['-e', '-c', withProgram(script, project.directory)], { env });
 }
 
 async function mustType(database: string, heading: string): Promise<string> {

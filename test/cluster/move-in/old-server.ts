@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { condaEnvironment } from '../../support/conda.js';
 import { eventually } from '../../support/eventually.js';
 import { ensureImage } from '../../support/image.js';
-import { docker, mustRun, run, type Ended } from '../../support/shell.js';
+import { addressFormat, docker, mustRun, run, type Ended } from '../../support/shell.js';
 
 const password = 'former';
 
@@ -54,12 +54,7 @@ export class OldServer {
       ...['--user', 'root', '--volume', `${installed}:${installed}:ro`],
       ...['--entrypoint', 'bash', ensureImage(), '-c', asPostgres, 'bash', start, join(installed, 'bin')],
     );
-    const address = await docker(
-      'inspect',
-      '-f',
-      '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}',
-      container,
-    );
+    const address = await docker('inspect', '-f', addressFormat, container);
     const log = async () => (await run('docker', ['logs', container])).output;
     await eventually('the old server', log, (text) => text.includes('ready to accept connections'), 60_000);
     return new OldServer(container, address, join(installed, 'bin'));

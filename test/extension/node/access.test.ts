@@ -8,12 +8,12 @@ import type { PoolerOrigin } from '../../../scripts/operations/access/server-rul
 import { oddNames } from '../../support/declared-roles.js';
 import { eventually } from '../../support/eventually.js';
 import { serverCertificate, tlsLines } from '../../support/server-certificate.js';
+import { addressFormat } from '../../support/shell.js';
 import { docker, NodeContainer, secrets, setUp, tearDown } from './node-container.js';
 
 const server = new NodeContainer('primary', 1);
 const replica = new NodeContainer('replica1', 2);
 const stored = '/var/lib/postgresql/cluster/access';
-const address = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';
 const loopback = '127.0.0.1';
 const tricky = [...oddNames, 'all', '+app', '@users', '/.*', 'a,b', 'one\ntwo', 'app\n', '# x', 'ends\\', 'sameuser'];
 let own: string;
@@ -41,7 +41,7 @@ beforeAll(async () => {
   await eventually('a primary', writable, (answer) => answer === 't', 60_000);
   const roles = [...tricky, 'web', 'ops'].map((name) => `create role ${escapeIdentifier(name)} login password 'pw'`);
   server.sql([...roles, "create role cdc login replication password 'pw'", "alter role app password 'pw'"].join(';'));
-  own = server.inspect(address);
+  own = server.inspect(addressFormat);
   network = server.inspect('{{.HostConfig.NetworkMode}}');
 });
 afterAll(() => {
@@ -81,7 +81,7 @@ describe("a pooler's address", () => {
   let ranges: string[];
   beforeAll(() => {
     pooler.create();
-    ranges = [`${pooler.inspect(address)}/32`];
+    ranges = [`${pooler.inspect(addressFormat)}/32`];
   });
   afterAll(() => {
     pooler.dispose();
