@@ -77,6 +77,7 @@ export async function run(): Promise<number> {
         if (reboots && done.length === 0) await checkMachines([next, ...later], live, tools.report);
         const maintained = await maintain(live, {
           node: next.container,
+          view,
           command: given,
           force,
           reboots,

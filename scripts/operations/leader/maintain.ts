@@ -21,7 +21,7 @@ import { problemOf } from '../../status/health.js';
 import type { Live } from '../../access/open.js';
 import { shortDeadline } from '../../access/patience.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
-import { pickNode, primaryOf, type NodeView } from '../../access/view.js';
+import { pickNode, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { spareStandby } from '../clients/hold-clients.js';
 import { expectCanStop } from './maintain-plan.js';
 import { settle } from '../shared/settle.js';
@@ -42,6 +42,8 @@ export type RunCommand = (command: readonly string[], environment: Readonly<Reco
 export interface MaintainOptions {
   /** Name, container or id of the server. */
   readonly node: string;
+  /** What readWholeCluster() has given under this lock. @default - it is read */
+  readonly view?: ClusterView;
   /** Runs while the server is stopped; empty for a plain restart. */
   readonly command: readonly string[];
   readonly run: RunCommand;
@@ -93,7 +95,7 @@ class Maintenance {
   }
 
   async begin(): Promise<NodeView> {
-    const view = await readWholeCluster(this.live);
+    const view = this.options.view ?? (await readWholeCluster(this.live));
     if (this.live.sql === undefined) {
       throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
     }
