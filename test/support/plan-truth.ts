@@ -103,7 +103,11 @@ function leaderUntruths({ procedure, quorum }: Review, { before, after }: Happen
   const moved = before.primary !== undefined && before.primary !== after.primary;
   const happened = `${before.primary ?? 'nobody'} in term ${before.promotion ?? 0}, then ${after.primary ?? 'nobody'} in term ${after.promotion ?? 0}`;
   const who = before.primary === undefined || leadership.startsWith(`${before.primary} leads.`);
-  const whether = leadershipMoves === 'perhaps' || moved === (leadershipMoves === 'yes');
+  // after a second move, the preferred server leads, which may have led before
+  const whether =
+    procedure.movesAgain === true
+      ? leadership.includes(`primary, ${after.primary ?? 'nobody'},`)
+      : leadershipMoves === 'perhaps' || moved === (leadershipMoves === 'yes');
   // a restarted primary is promoted again, and says so
   const promoted = before.primary !== undefined && before.promotion !== after.promotion;
   const again = moved || !promoted || /promoted again|comes back|recreated/.test(leadership);

@@ -10,8 +10,8 @@ const deadline = 120_000;
 /** The directory of the newest. */
 export function archiveOf(team: Team): string {
   const { bucket } = team.store;
-  const pattern = new RegExp(`(^|/)${team.prefix()}-[\\d-]+$`);
-  const names = readdirSync(bucket, { recursive: true, encoding: 'utf8' }).filter((name) => pattern.test(name));
+  const pattern = new RegExp(`^${team.prefix()}-[\\d-]+$`);
+  const names = readdirSync(bucket).filter((name) => pattern.test(name));
   return join(bucket, names.sort().at(-1) ?? 'no archive');
 }
 

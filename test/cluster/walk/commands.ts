@@ -2,7 +2,6 @@
 import { expect } from 'vitest';
 import type { TargetGroup } from '../../../scripts/status/prometheus-targets.js';
 import { objectsWith } from '../../support/docker-objects.js';
-import { major } from '../../support/postgres-version.js';
 import { nextStoreKeys, storeKeys } from '../../support/s3-store.js';
 import { docker, run } from '../../support/shell.js';
 import { archiveOf } from './archive.js';
@@ -49,7 +48,7 @@ export const commands = {
 
   async 'update-postgres'({ team, next }) {
     // no image has been built for this one, so any release is newer
-    team.declare(next, { postgresRelease: `${major}.1` });
+    team.declare(next, { postgresRelease: '17.1' });
     // the store's wrapper of docker keeps containers from Debian's packages
     expect(await team.must('update-postgres', { env: { PATH: process.env['PATH'] } })).toContain('postgresRelease');
   },
@@ -81,7 +80,7 @@ export const commands = {
   },
 
   async reinit({ team, pick }) {
-    const [server, mark] = [pick(await team.standbys()), `/var/lib/postgresql/${major}/main/former`];
+    const [server, mark] = [pick(await team.standbys()), '/var/lib/postgresql/17/main/former'];
     await docker('exec', server, 'touch', mark);
     await team.must(`reinit ${server}`);
     expect((await run('docker', ['exec', server, 'ls', mark])).stderr).toContain('No such file');
@@ -103,12 +102,10 @@ export const commands = {
     expect(archiveOf(team)).not.toBe(former);
   },
 
+  /** in-force.ts compares the servers' keys after every step. */
   async 'new-s3-keys'({ team }) {
     team.s3Keys = team.s3Keys === storeKeys ? nextStoreKeys : storeKeys;
     for (const site of sitesOf(team.model)) await team.must('backup --new-s3-keys', { site, env: team.s3Keys });
-    expect(await ofServers(team, 'pgraft-node', 'secret', 'backup')).toEqual([
-      expect.stringContaining(String(team.s3Keys['PGRAFT_S3_SECRET'])),
-    ]);
   },
 
   async 'restore-database'({ team }) {
@@ -125,8 +122,11 @@ export const commands = {
   async 'restore-copy'({ team, application }) {
     const { app, store } = team;
     const copy = `${app.prefix}-copy`;
+    // the copy gets the first free ports from a hundred above these
+    const { postgres, raft } = team.sparePorts;
+    const env = { PGRAFT_NODES: '1', PGRAFT_POSTGRES_PORT: `${postgres - 100}`, PGRAFT_RAFT_PORT: `${raft - 100}` };
     const acknowledged = application.acknowledged();
-    await store.during(copy, async () => team.must(`restore --to latest --as ${copy}`));
+    await store.during(copy, async () => team.must(`restore --to latest --as ${copy}`, { env }));
     await application.expectRows(await app.primary(copy), acknowledged);
     // destroy refuses while the store is on its network, and a server that stops without the store waits for it
     await docker('stop', ...Object.keys(await app.servers(copy)));

@@ -81,9 +81,14 @@ export class Dealer {
 
   #choices(pick: Picker): Choice[] {
     const isFirst = this.#taken === 0;
+    const wanted = featureNames.filter((feature) => this.aim.includes(feature));
+    const aimsAtEdit = operationNames.some((name) => this.aim.includes(name) && operations[name].edit !== undefined);
     const some = (): Feature[] => {
-      if (isFirst) return featureNames.filter((feature) => this.aim.includes(feature) || pick([true, false]));
-      const drawn = Array.from({ length: mostToggles }, () => pick(featureNames)).slice(pick([0, 0, 1, 2, 3]));
+      if (isFirst && this.aim.length > 0)
+        return featureNames.filter((one) => (wanted.includes(one) ? !aimsAtEdit : pick([true, false, false])));
+      if (isFirst) return featureNames.filter(() => pick([true, false]));
+      const one = () => pick(wanted.length > 0 && pick([true, false]) ? wanted : featureNames);
+      const drawn = Array.from({ length: mostToggles }, one).slice(pick([0, 0, 1, 2, 3]));
       return featureNames.filter((feature) => drawn.includes(feature));
     };
     const choices = operationNames

@@ -4,7 +4,7 @@ import { wholeProps } from '../../support/lived-in/declaration.js';
 
 interface Described {
   /** The one that the review must name. */
-  readonly setting: Key;
+  readonly setting: Key | `${Key}.${string}`;
   /** Another feature. */
   readonly needs?: string;
   /** Each site has its own choice, because two cores are too few for two large clusters. @default - both have it */
@@ -15,31 +15,31 @@ interface Described {
 }
 
 const table = {
-  three: { setting: 'nodes', isOwn: true, warnsOff: /majority|fail/ },
+  three: { setting: 'nodes', isOwn: true, warnsOff: /which is a majority/ },
   report: { setting: 'reportReplicas', needs: 'three', isOwn: true },
-  preferred: { setting: 'preferredPrimary', needs: 'three', isOwn: true, warnsOn: /session|prefer/i },
-  port: { setting: 'postgresPort', warnsOn: /URL|address/i, warnsOff: /URL|address/i },
-  bind: { setting: 'bindAddress', warnsOn: /URL|address/i, warnsOff: /URL|address/i },
+  preferred: { setting: 'preferredPrimary', needs: 'three', isOwn: true, warnsOn: /leadership returns/ },
+  port: { setting: 'postgresPort', warnsOn: /have to use other addresses/, warnsOff: /have to use other addresses/ },
+  bind: { setting: 'bindAddress', warnsOn: /have to use other addresses/, warnsOff: /have to use other addresses/ },
   health: { setting: 'healthPort' },
-  memory: { setting: 'memory' },
+  memory: { setting: 'memory', warnsOn: /memory limit falls/ },
   shm: { setting: 'sharedMemory' },
   cpus: { setting: 'cpus' },
   library: { setting: 'preloadLibraries' },
-  reload: { setting: 'postgresSettings' },
-  limit: { setting: 'postgresSettings' },
+  reload: { setting: 'postgresSettings.work_mem' },
+  limit: { setting: 'postgresSettings.max_connections' },
   logical: { setting: 'logicalReplication', warnsOff: /logical/i },
   consumers: { setting: 'maxConsumers' },
   rate: { setting: 'maxCopyRate' },
-  crm: { setting: 'databases' },
-  locked: { setting: 'roles', warnsOn: /auditor/ },
-  certificate: { setting: 'roles', needs: 'tls', warnsOn: /billing/, warnsOff: /billing/ },
-  allow: { setting: 'allowFrom', warnsOn: /allowFrom|log in/ },
-  recipient: { setting: 'backup', warnsOn: /recipient/i, warnsOff: /recipient/i },
-  days: { setting: 'backup', warnsOn: /days/ },
+  crm: { setting: 'databases.crm' },
+  locked: { setting: 'roles.auditor.login', warnsOn: /auditor/ },
+  certificate: { setting: 'roles.billing.clientCertificate', needs: 'tls', warnsOn: /billing/, warnsOff: /billing/ },
+  allow: { setting: 'allowFrom', warnsOn: /allowFrom is narrowed/, warnsOff: /is widened/ },
+  recipient: { setting: 'backup.recipients', warnsOn: /recipient/i, warnsOff: /recipient/i },
+  days: { setting: 'backup.days', warnsOn: /days/ },
   pooler: { setting: 'pooler', warnsOff: /pooler/i },
-  exporter: { setting: 'exporter' },
+  exporter: { setting: 'exporter', warnsOff: /exporter goes/ },
   tls: { setting: 'tls', warnsOff: /TLS/ },
-  required: { setting: 'requireTls', needs: 'tls', warnsOn: /TLS/ },
+  required: { setting: 'requireTls', needs: 'tls', warnsOn: /without TLS are refused/ },
   protect: { setting: 'protectData', warnsOff: /protect/i },
 } as const satisfies Record<string, Described>;
 

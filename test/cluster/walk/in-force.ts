@@ -53,7 +53,7 @@ export async function expectInForce(team: Team): Promise<void> {
     const [published] = HostConfig.PortBindings['5432/tcp'] ?? [];
     const found: Partial<Record<Feature, boolean>> = {
       ...(JSON.parse(inSql) as object),
-      port: Number(published?.HostPort) >= team.ports[serving].otherPostgres,
+      port: [0, 1, 2, 3].includes(Number(published?.HostPort) - team.ports[serving].otherPostgres),
       bind: published?.HostIp === otherAddress,
       health: HostConfig.PortBindings['8008/tcp'] !== undefined,
       memory: HostConfig.Memory === 1024 * mebibyte,
@@ -65,10 +65,15 @@ export async function expectInForce(team: Team): Promise<void> {
       exporter: running.includes(`${prefix}-exporter`),
       protect: holders.length > 0,
     };
+    expect(store, `the S3 keys of ${server}`).toContain(team.s3Keys['PGRAFT_S3_SECRET']);
     const wrong = featureNames.filter((feature) => found[feature] === !on.includes(feature));
     expect(wrong, `the features that ${server} has otherwise than the code`).toEqual([]);
   };
   await Promise.all(servers.map(check));
+  for (const server of await team.servers(team.standbySite)) {
+    const store = await docker('exec', server, 'cat', '/var/lib/postgresql/cluster/follow/store/store.conf');
+    expect(store, `the S3 keys of ${server}`).toContain(team.s3Keys['PGRAFT_S3_SECRET']);
+  }
   if (on.includes('preferred')) expect(await team.primary()).toBe(`${prefix}-replica1`);
   if (on.includes('crm')) expect(await team.sqlIn('crm')('select 1')).toBe('1');
 }

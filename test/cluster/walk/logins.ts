@@ -20,14 +20,15 @@ const statements = {
   billing: 'select current_user from products limit 1',
 };
 
-/** Prints a line for each URL of the volume, and then its secret and its CA. */
+/** Prints a line for each URL of the volume, and then one each for its secret, its certificate and its CA. */
 const inContainer = `cd /run/db
   for file in *url; do echo "$file $(psql "$(cat $file)" -Atqc "$1")"; done
-  cat password 2>/dev/null || md5sum <client.key; echo
-  md5sum ca.crt 2>/dev/null || echo none`;
+  for files in 'password client.key' client.crt ca.crt; do echo "=$(cat $files 2>/dev/null | base64 -w0)"; done`;
 
 export class Logins {
   readonly #secrets = new Map<Secret, string>();
+  /** By their keys. */
+  readonly #certificates = new Map<string, string>();
 
   constructor(private readonly team: Team) {}
 
@@ -47,9 +48,14 @@ export class Logins {
     const changed = [...formers].filter(([secret, value]) => this.#secrets.get(secret) !== value);
     const unforeseen = changed.map(([secret]) => secret).filter((secret) => !changes.may.includes(secret));
     expect(unforeseen, 'the secrets that have changed').toEqual(changes.must);
-    for (const [user, password] of changed.filter(([secret]) => secret !== 'CA')) {
-      const refusal = await outcomeOf({ ...this.#endpoint(), user, password, database: 'app' }, 'select 1');
-      expect(refusal, `a login with the former secret of ${user}`).toMatch(/authentication failed|certificate/);
+    for (const [user, former] of changed.filter(([secret]) => secret !== 'CA')) {
+      const cert = this.#certificates.get(former);
+      const login =
+        cert === undefined ? { password: former } : { ssl: { cert, key: former, rejectUnauthorized: false } };
+      const refusal = await outcomeOf({ ...this.#endpoint(), user, database: 'app', ...login }, 'select 1');
+      expect(refusal, `a login with the former secret of ${user}`).toMatch(
+        /authentication failed|certificate|SSL|password/,
+      );
     }
     const plain = { ...this.#endpoint(), ssl: false, user: 'app', password: this.#secrets.get('app') };
     const isAdmitted = (await outcomeOf(plain, 'select 1')) === '1';
@@ -83,11 +89,13 @@ export class Logins {
     );
     const isPooled = role !== 'billing' || !on.includes('certificate');
     const files = on.includes('pooler') ? [...(isPooled ? ['pooler_url'] : []), 'session_url', 'url'] : ['url'];
-    expect(lines.slice(0, -2), `the logins with ${volume}`).toEqual(files.map((file) => `${file} ${role}`));
-    const [secret = '', authority = ''] = lines.slice(-2);
+    expect(lines.slice(0, -3), `the logins with ${volume}`).toEqual(files.map((file) => `${file} ${role}`));
+    const [secret = '', certificate = '', authority = ''] = lines.slice(-3).map((line) => atob(line.slice(1)).trim());
+    if (certificate !== '') this.#certificates.set(secret, certificate);
     return [
       [role, secret],
-      ['CA', authority],
+      // a volume keeps its CA when TLS goes off
+      ['CA', on.includes('tls') ? authority : ''],
     ];
   }
 

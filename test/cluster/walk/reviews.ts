@@ -20,13 +20,13 @@ export async function reviewOf(team: Team, how: Typing = {}, flags = ''): Promis
 
 /** It names each edit, and warns of what that weakens. */
 export function expectNamed(team: Team, review: Review, toggles: readonly Feature[]): void {
-  const named = review.edits.map(({ setting }) => setting.split('.')[0]);
+  const named = review.edits.map(({ setting }) => `${setting}.`).join(' ');
   const risks = [...review.dangers, ...review.cares].join('\n');
   for (const feature of toggles) {
     const { setting, warnsOn, warnsOff } = features[feature];
     const warning = team.model.on.includes(feature) ? warnsOn : warnsOff;
     team.note(() => {
-      expect(named, `the edits in the review of ${feature}`).toContain(setting);
+      expect(named, `the edits in the review of ${feature}`).toContain(`${setting}.`);
     });
     if (warning !== undefined)
       team.note(() => {

@@ -1,6 +1,7 @@
 /** The operations of the second site, by the commands of its guide. */
 import { expect } from 'vitest';
 import { awaitUnlocked, objectsWith } from '../../support/docker-objects.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { docker } from '../../support/shell.js';
 import { repairAsAdvised } from './advice.js';
 import { awaitArchived, hurryStandby } from './archive.js';
@@ -36,14 +37,17 @@ export const sites = {
     await team.must('maintain --all', { site });
     expect(JSON.parse(await team.must('verify --json', { site }))).toMatchObject({ findings: [] });
     expect(await team.must('backups', { site, env: team.keys })).toMatch(/^\d{8}-\d{6}F /m);
-    await loseDisks([pick(await team.servers(site))]);
+    const servers = await team.servers(site);
+    if (servers.length > 1) await loseDisks([pick(servers)]);
+    else await killContainers(team, site);
     await repairAsAdvised(team, site);
   },
 
   async promote({ team, next }) {
     await team.must('promote', { site: team.standbySite });
     team.declare(next);
-    expect((await team.type('start', { site: team.standbySite })).output).toContain('demoted');
+    const { status, output } = await team.type('start', { site: team.standbySite });
+    expect([status, output]).toEqual([1, expect.stringContaining('demoted')]);
     await turnAround(team, 'follow');
   },
 
@@ -56,6 +60,8 @@ export const sites = {
     await team.must('promote --force --fence', { site: team.standbySite });
     team.declare(next);
     await docker('start', ...killed);
+    const status = async () => (await team.type('status', { site: team.standbySite })).output;
+    await eventually('the fence', status, (text) => text.includes(`fenced by cluster ${team.prefix()}`), wide);
     await turnAround(team, 'follow --allow-dangerous');
   },
 

@@ -44,6 +44,7 @@ export class Team {
     readonly store: S3Store,
     readonly backend: StateBackend,
     readonly ports: Readonly<Record<SiteName, Ports>>,
+    readonly sparePorts: Ports,
     /** As it is in the code. */
     public model: Model,
   ) {
@@ -61,7 +62,8 @@ export class Team {
       health: await app.takePorts(),
       companions: await app.takePorts(),
     });
-    return new Team(app, store, await startBackend(app), { east: await take(), west: await take() }, model);
+    const ports = { east: await take(), west: await take() };
+    return new Team(app, store, await startBackend(app), ports, await take(), model);
   }
 
   /** What a recovery needs: the store's keys, and the private key of the newest recipient alone. */

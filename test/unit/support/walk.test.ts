@@ -69,7 +69,7 @@ it('the walk edits every setting, or has a reason not to', () => {
     needed: ['packages', 'subnet'],
     ofOtherTests: ['hosts', 'postgresVersion', 'maxUpgradePause', 'upgradeWithoutBackup'],
   };
-  const edited = Object.values(features).map(({ setting }) => setting);
+  const edited = Object.values(features).map(({ setting }) => setting.split('.')[0]);
   expect(new Set([...edited, ...Object.values(others).flat()])).toEqual(new Set(settingNames));
 });
 
