@@ -15,7 +15,7 @@ import { merged, someOf, type Findings } from '../../preflight/findings.js';
 import { restartObstacle } from '../../status/starting-standby.js';
 import { consumersProblem, consumerWarnings, switchoverRefusals, type Answered } from './slot-checks.js';
 
-type Declared = Pick<HookCluster, 'server' | 'definitions' | 'reloadable' | 'limits' | 'backup'>;
+type Declared = Pick<HookCluster, 'server' | 'definitions' | 'reloadable' | 'limits' | 'backup' | 'standbyOf'>;
 
 export interface Restart {
   readonly container: string;
@@ -73,7 +73,9 @@ export async function findServerObstacles(
     ...answered.flatMap(({ server, facts }) => obstaclesOf(server, facts, cluster)),
     ...(typeof conflict === 'string' ? [conflict] : []),
   ];
-  const restarts = answered
+  // the reconciler restarts no server of a standby cluster before its promotion
+  const isFollowing = cluster.standbyOf !== undefined && leader === undefined;
+  const restarts = (isFollowing ? [] : answered)
     .filter(({ server }) => isKept(server, cluster))
     .map(({ server: { container }, facts }) => ({ container, settings: settingsToRestartFor(facts, cluster) }))
     .filter(({ settings }) => settings.length > 0);

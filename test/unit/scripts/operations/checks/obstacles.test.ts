@@ -169,4 +169,11 @@ describe('a restart is foreseen', () => {
     expect(await restarts({ [name]: 16 }, '')).toEqual([]);
     expect(await restarts({ work_mem: '8MB' }, '')).toEqual([]);
   });
+
+  it('not in a standby cluster, whose deploy makes none, but once that is promoted', async () => {
+    const cluster = { ...declare({ postgresSettings: { [name]: 32 } }), standbyOf: { cluster: 'east' } };
+    const withRole = async (standby: boolean) =>
+      (await findWith(cluster, { standby, running: { [name]: running('16', { file: '' }) } })).restarts;
+    expect([await withRole(true), await withRole(false)]).toEqual([[], foreseen]);
+  });
 });
