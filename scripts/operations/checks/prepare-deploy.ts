@@ -119,7 +119,7 @@ async function actBetweenRules(cluster: HookCluster, tools: Tools): Promise<void
     const isRestoreDue = await closeArchivesToRestore(cluster, docker);
     deploy = { ...deploy, isRestoreDue: async () => Promise.resolve(isRestoreDue) };
     // the quickest trial comes first
-    enforce(await tryStore(cluster, tools), report);
+    enforce(await tryStore(cluster, tools, (await deploy.site()).following?.archive), report);
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
     if (cluster.poolers !== undefined) await buildCompanionImage(prefix, 'pooler', tools);
     if (exportersOf(cluster).length > 0) await buildCompanionImage(prefix, 'exporter', tools);

@@ -4,7 +4,7 @@
  */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
-import { archiveFor, keepsItsBucket } from '../../state/archives.js';
+import { archiveFor, keepsItsBucket, type Archive } from '../../state/archives.js';
 import type { Docker } from '../../access/docker.js';
 import { askArchives } from '../backups/archive-record.js';
 import { backupLines, findArchive, wayToStore } from '../backups/backup-settings.js';
@@ -37,8 +37,13 @@ export async function trySettings(cluster: HookCluster, { docker }: Omit<Tools, 
   return merged();
 }
 
-/** Writes a file to the backup repository and reads it back. @throws UserError when Docker does not answer */
-export async function tryStore(cluster: HookCluster, { docker }: Tools): Promise<Findings> {
+/**
+ * Writes a file to the backup repository and reads it back.
+ *
+ * @param followed has the S3 keys of a standby cluster
+ * @throws UserError when Docker does not answer
+ */
+export async function tryStore(cluster: HookCluster, { docker }: Tools, followed?: Archive): Promise<Findings> {
   const { prefix, nodes, backup, server } = cluster;
   if (backup === undefined) return merged();
   const volume = backupsVolume(prefix);
@@ -47,7 +52,7 @@ export async function tryStore(cluster: HookCluster, { docker }: Tools): Promise
   const containers = nodes.map(({ container }) => container);
   // the servers have the S3 keys
   if (backup.s3 !== undefined) await findArchive(prefix, containers, docker);
-  const { archive } = archiveFor(prefix, backup);
+  const { archive } = archiveFor(prefix, backup, undefined, followed);
   // in a volume, the archive's own path would leave an empty directory
   const lines = backup.s3 === undefined ? [`repo1-path=${backupsDirectory}`] : backupLines(archive, backup);
   const { network, volumes } = await wayToStore(archive, { prefix, docker, access: 'rw' });

@@ -91,6 +91,14 @@ describe('the rules as they are', () => {
     await expect(hooks()).rejects.toThrow(`no server was changed: ${cause}`);
   });
 
+  it('let a standby cluster be deployed without S3 keys in the shell', async () => {
+    const world = new FakeWorld();
+    const { hooks } = await edited(world, world.addStandby('pgraft', world.addCluster('east', { backup })));
+    vi.stubEnv('PGRAFT_S3_KEY', undefined).stubEnv('PGRAFT_S3_SECRET', undefined);
+    await hooks();
+    expect(world.changesLike(/record version/)).toHaveLength(3);
+  });
+
   it('leave a cluster with data its archive, although it has restoreFrom', async () => {
     const world = new FakeWorld();
     const site = world.addCluster('pgraft', { backup });
