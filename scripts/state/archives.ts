@@ -130,7 +130,7 @@ export function closeArchives(prefix: string): void {
  * The archive for these settings: the current one if its location is unchanged and no recipient is gone, otherwise a new
  * one.
  *
- * @param followed gives its S3 keys to the first archive after a promotion
+ * @param followed for the first archive after a promotion, which gets its S3 keys
  * @throws UserError when the keys of the store are not known
  */
 export function archiveFor(
@@ -147,7 +147,9 @@ export function archiveFor(
     return { archive: { ...current, ...declared }, isNew: false };
   const newest = readArchives(prefix).at(-1);
   // a private key opens the archives of every cluster of this name, so an empty one must not pass for their sequel
-  const continues = newest === undefined ? recipients && null : (newest.nextContinues ?? { archive: newest.name });
+  const known = newest === undefined ? recipients && null : (newest.nextContinues ?? { archive: newest.name });
+  // a site that was built again may not know its earlier archives, so this one continues the previous one by name
+  const continues = followed === undefined ? known : undefined;
   return {
     archive: { ...newArchive(prefix, now), ...declared, ...(continues !== undefined && { continues }) },
     isNew: true,

@@ -1,7 +1,10 @@
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { describe, expect, it } from 'vitest';
+import { recordFile } from '../../../../../scripts/access/image/paths.js';
 import { DangerousError } from '../../../../../scripts/operations/cutover/follow.js';
-import { keepArchive, readArchives } from '../../../../../scripts/state/archives.js';
+import { keepArchive, readArchives, writeArchives } from '../../../../../scripts/state/archives.js';
 import type { FakeArchive, FakeSite } from '../../fake-site.js';
+import { backup } from '../../fake-world.js';
 import { recordOf, twoSites, type TwoSites } from '../sites/two-sites.js';
 
 const newer = 'east-20261202-000000';
@@ -210,5 +213,23 @@ describe('follow on a cluster that has accepted writes (R46)', () => {
     if (!protectData) world.holders.set('holder', east.server(1).node.volume);
     await expect(follow(east, { allowDangerous: true })).rejects.toThrow('protectData refuses that');
     expect(world.changesLike(/^east/)).toEqual([]);
+  });
+});
+
+describe('follow after the promotion of a site that was built again', () => {
+  it.each([
+    ['no backups.json', []],
+    ['an old backups.json', [{ name: 'east-20260101-000000', encryption: 'key', closed: true }]],
+  ])('finds its new archive, if it was deployed with %s', async (_, known) => {
+    const recipients = [await identityToRecipient(await generateIdentity())];
+    const { world, east, west, archive, promote, follow } = twoSites({}, { backup: { ...backup, recipients } });
+    for (const { name } of known) world.archives.set(name, world.archive(archive));
+    await promote();
+    await follow(east);
+    for (const { files } of east.servers) files.delete(recordFile('archives'));
+    writeArchives('east', known);
+    await promote({}, east);
+    await follow(west);
+    expect(recordOf(west).following?.archive.name).toBe(east.server(1).archive);
   });
 });
