@@ -13,9 +13,11 @@ import { scramRounds, verifierOf } from '../../lib/verifier.js';
 import type { ChosenSecrets } from '../../access/choose-secrets.js';
 import { answeringObjects } from '../../access/docker.js';
 import type { StoredRole } from '../../access/held-secrets.js';
-import type { Live } from '../../access/open.js';
+import { withLive, type Live } from '../../access/open.js';
 import { updateClientFiles } from '../../state/client-files.js';
 import { acceptCertificates, needsCertificate } from '../access/client-authorities.js';
+import { askArchives } from '../backups/archive-record.js';
+import { archiveNow } from '../backups/make-backup.js';
 import { archivePasswords } from '../backups/stored-passwords.js';
 import { updateRolePassword } from '../credentials/write-credentials.js';
 import { recordPasswords, spreadPasswords } from '../shared/spread-passwords.js';
@@ -24,6 +26,9 @@ import { expectLogin, newPassword, readLogins } from '../../catalog/passwords.js
 import { awaitPrimary } from '../../catalog/session.js';
 import { passwordSql } from '../../catalog/statements.js';
 import { prepareClients, type OpenClients } from './open-clients.js';
+
+/** Milliseconds. A store that is down must not hold up a rotation. */
+const archiveDeadline = 10_000;
 
 const again = () => `run ${commandName('rotate-password')} again`;
 
@@ -75,14 +80,32 @@ export async function rotatePassword(
   if (isCertificate) updateClientFiles(prefix, role, await clientIdentity(role, password));
   if (accepted?.status === 'rejected')
     throw unfinished('a server may accept the former one in its place', accepted.reason);
-  if (!isStored) return { ...clients, volumes, isCertificate };
-  try {
-    const spread = await spreadPasswords(prefix, { docker, report });
-    if (spread?.confirmed.includes(role) !== true) throw new Error('no primary confirms it');
-  } catch (error) {
-    throw unfinished("secrets.json and the servers' files may have the former one", error);
+  if (isStored) {
+    try {
+      const spread = await spreadPasswords(prefix, { docker, report });
+      if (spread?.confirmed.includes(role) !== true) throw new Error('no primary confirms it');
+    } catch (error) {
+      throw unfinished("secrets.json and the servers' files may have the former one", error);
+    }
   }
+  await archiveChange(live, report);
   return { ...clients, volumes, isCertificate };
+}
+
+/** A standby cluster gets the change only from the archive, and `follow` may be the next command. */
+async function archiveChange({ prefix, docker }: Live, report: Report): Promise<void> {
+  try {
+    if ((await askArchives({ prefix, docker })).isOff) return;
+    // opened again, since the superuser's password may be the one that has changed
+    const archived = await withLive({ prefix }, async (live) =>
+      archiveNow(live, report, { deadline: archiveDeadline }),
+    );
+    if (archived === undefined) throw new Error('no server accepts writes');
+  } catch (error) {
+    report.note(
+      `warning: the archive may lack this change so far, and with it a restore or a standby cluster: ${messageOf(error)}`,
+    );
+  }
 }
 
 /** Makes a password that survives the loss of a minority of the servers, and with backups that of all. */

@@ -1,4 +1,4 @@
-/** Has the servers of a standby cluster replay what the archive holds, before a promotion. */
+/** Has the servers of a standby cluster replay what the archive holds. */
 import { commandName } from '../../../base/commands.mjs';
 import type { Docker } from '../../access/docker.js';
 import { readFollowFacts, type FollowFacts } from '../../access/follow-facts.js';
@@ -12,6 +12,8 @@ import { runStep } from './node-steps.js';
 
 /** Milliseconds without progress. */
 const deadline = 120_000;
+/** Milliseconds, with progress or without: a busy source may always be ahead. */
+const replayDeadline = 60_000;
 /** Milliseconds for which fetched WAL is replayed before the archive is read again. */
 const pollInterval = 2_000;
 /** Milliseconds for which a replay may stand still before it is asked whether it waits for readers. */
@@ -69,6 +71,20 @@ export async function catchUp(container: string, goal: Goal, docker: Docker): Pr
   };
   const wait = { deadline, every: 20, longestPause: 200, fix: `see ${commandName('status')}`, clock: systemClock };
   return waitUntil(`${container} to replay the archive`, probe, { ...wait, ...(progress && { progress }) });
+}
+
+/** Unlike catchUp(), it ends no session, and gives up soon. @throws UserError when the server is not there by then */
+export async function awaitReplay(container: string, progress: (line: string) => void, docker: Docker): Promise<void> {
+  const probe = async () => {
+    const { replayed, behind, lag, code, problem } = await askFollower(container, 'status', docker);
+    if (code !== undefined) throw new UserError(`${container}: ${problem ?? code}`);
+    if (replayed === undefined) return notYet(`${container} does not serve reads`);
+    const isThere = behind === undefined && lag !== undefined;
+    return isThere ? found(true) : notYet(`${container} has replayed up to ${replayed}`);
+  };
+  await askFollower(container, 'poll', docker);
+  const wait = { deadline: replayDeadline, fix: `see ${commandName('status')}`, clock: systemClock, progress };
+  await waitUntil(`${container} to replay the archive`, probe, wait);
 }
 
 export function comparePositions(one: WalPosition, other: WalPosition): number {

@@ -18,9 +18,10 @@ import { archiveLines } from '../backups/backup-settings.js';
 import { sendSizing } from '../machines/sizing.js';
 import { seeLogs, sendSecrets, sendSettings, awaitAnswer } from '../shared/node-commands.js';
 import { sendTlsAtOnce } from '../tls/apply.js';
+import { awaitReplay, FaultyFollowerError } from './catch-up.js';
 import { inheritAuthority, inheritPasswords } from './inherit-secrets.js';
 import type { Standby } from './source-archive.js';
-import { runStep } from './node-steps.js';
+import { causesOf, onEach, runStep } from './node-steps.js';
 import type { Tools } from '../shared/tools.js';
 import { askStore } from '../backups/restore-data.js';
 
@@ -64,7 +65,22 @@ export async function followSource(
   await report.step(`the servers follow archive ${following.archive.name}`, async (progress) =>
     Promise.all(nodes.map(async ({ container }) => awaitFollower(container, { ...tools, progress }))),
   );
+  if (replaces && order.delay === 0) await replayArchive(cluster, tools);
   if (stored !== undefined) await inheritPasswords(prefix, stored, tools);
+}
+
+/** The data decides which passwords and client certificates are in force. */
+async function replayArchive({ nodes }: Standby, { docker, report }: Tools): Promise<void> {
+  const { failed } = await report.step('the servers get time to replay the archive', async (progress) =>
+    onEach(nodes, async ({ container }) => awaitReplay(container, progress, docker)),
+  );
+  // awaitFollower() has warned of the others
+  const late = failed.filter(({ error }) => !(error instanceof FaultyFollowerError));
+  if (late.length > 0)
+    report.note(
+      `warning: this cluster may lack the source's latest passwords and client certificates: ${causesOf(late)}. ` +
+        `If one has changed, run ${commandName('follow')} again when the servers have caught up`,
+    );
 }
 
 /** The passwords of app and postgres are known once there is data. */

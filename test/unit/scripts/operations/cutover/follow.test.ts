@@ -2,6 +2,7 @@ import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { describe, expect, it } from 'vitest';
 import { recordFile } from '../../../../../scripts/access/image/paths.js';
 import { DangerousError } from '../../../../../scripts/operations/cutover/follow.js';
+import { rotatePassword } from '../../../../../scripts/operations/passwords/rotate.js';
 import { keepArchive, readArchives, writeArchives } from '../../../../../scripts/state/archives.js';
 import type { FakeArchive, FakeSite } from '../../fake-site.js';
 import { backup } from '../../fake-world.js';
@@ -231,5 +232,52 @@ describe('follow after the promotion of a site that was built again', () => {
     await promote({}, east);
     await follow(west);
     expect(recordOf(west).following?.archive.name).toBe(east.server(1).archive);
+  });
+});
+
+describe('follow after rotate-password at the source', () => {
+  /** @returns the position of the change */
+  async function rotate({ world, east }: TwoSites): Promise<number> {
+    east.rows.push([/as "mayLogIn"/, () => [{ role: 'shop', mayLogIn: true, hasCertificate: false, verifier: '' }]]);
+    let position = Infinity;
+    world.before(/sql alter role/i, () => (position = east.acknowledged));
+    await world.command(east, async (live) => rotatePassword('shop', live, world.report));
+    return position;
+  }
+
+  it('has every server replay the change before it chooses the passwords', async () => {
+    const sites = twoSites();
+    const { world, west, follow } = sites;
+    const position = await rotate(sites);
+    let replayed = 0;
+    world.before(/west . record passwords/, () => (replayed = Math.min(...west.servers.map(({ wal }) => wal))));
+    await follow(west);
+    expect(replayed).toBeGreaterThanOrEqual(position);
+    expect(world.notes.join()).not.toContain('may lack');
+  });
+
+  it('warns of a server whose replay waits for a reader, and ends no session', async () => {
+    const sites = twoSites();
+    const { world, west, follow } = sites;
+    await rotate(sites);
+    Object.assign(west.server(2).follower ?? {}, { hasReader: true });
+    await follow(west);
+    expect(world.notes.join()).toMatch(/may lack the source's latest passwords.*west-replica1 has replayed up to/);
+    expect(world.changesLike(/end readers/)).toEqual([]);
+  });
+
+  it('does not wait for a delayed copy', async () => {
+    const sites = twoSites({ standbyOf: { cluster: 'east', delay: '1h' } });
+    await rotate(sites);
+    sites.world.fail(/follow poll/);
+    await sites.follow(sites.west);
+    expect(sites.world.notes.join()).not.toContain('may lack');
+  });
+
+  it('is preceded by a warning if the change cannot be archived', async () => {
+    const sites = twoSites();
+    sites.east.rows.push([/from pg_stat_archiver/, () => [{ stored: false }]]);
+    await rotate(sites);
+    expect(sites.world.notes.join()).toContain('warning: the archive may lack this change');
   });
 });
