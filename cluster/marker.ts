@@ -48,18 +48,20 @@ interface Named {
 const lost = 'has formed, and no declared server has its data';
 
 /** Why a deploy is refused, with the ways out. Without a full stop. */
-export function lossText({ prefix, ownStack, machines }: Named): string {
+export function lossText(cluster: Named): string {
+  const { prefix, machines } = cluster;
   const place = machines === undefined ? 'on another Docker engine, deploy there' : 'on other machines, correct hosts';
+  return `cluster ${prefix} ${lost}, so nothing is created. If the cluster is ${place}. ${waysAfterLoss(cluster)}`;
+}
+
+export function waysAfterLoss({ prefix, ownStack }: Pick<Named, 'prefix' | 'ownStack'>): string {
   const [restore, empty] = ownStack
     ? ["set restoreFrom: { to: 'latest' }", "set beginEmpty: '<date and reason>', with a value that is new"]
     : [
         `run ${commandName('restore', '--to latest --as', prefix)}`,
         `run ${commandName('destroy')}, then ${commandName('start')}`,
       ];
-  return (
-    `cluster ${prefix} ${lost}, so nothing is created. If the cluster is ${place}. ` +
-    `To restore it from its backups, ${restore}. To begin with an empty database, ${empty}`
-  );
+  return `To restore it from its backups, ${restore}. To begin with an empty database, ${empty}`;
 }
 
 /** Whether an error of Terraform, which wraps and frames it, has the words of lossText(). */

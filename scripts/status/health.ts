@@ -1,5 +1,6 @@
 /** Finds and describes the problems that make a cluster unhealthy. It asks no server. */
 import { commandName } from '../../base/commands.mjs';
+import { waysAfterLoss } from '../../cluster/marker.js';
 import { majority, quorumState, toleratedFailures } from '../../cluster/quorum.js';
 import { withoutReportReplicas } from '../../cluster/report-replicas.js';
 import { networkName } from '../../cluster/topology.js';
@@ -41,7 +42,23 @@ import prettyMs from 'pretty-ms';
 
 /** All problems, most severe first; empty when the cluster is healthy. */
 export function problemsOf(view: ClusterView): string[] {
-  return problemsWith(view, outsideProblems(view));
+  return problemsWith(view, [...outsideProblems(view), ...noDataProblems(view)]);
+}
+
+/** Empty volumes do not tell a loss from a first deploy, nor whether they belong to a standby cluster. */
+function noDataProblems({ prefix, nodes }: ClusterView): string[] {
+  if (nodes.length === 0 || !nodes.every(hasEmptyVolume)) return [];
+  const ways = waysAfterLoss({ prefix, ...(seemsInOwnStack(prefix) && { ownStack: true }) });
+  return [
+    `no server has data, which is normal while a first deploy or a restore runs. Otherwise the cluster's volumes were emptied. ${ways}; ` +
+      'a standby cluster then copies its source again',
+  ];
+}
+
+function hasEmptyVolume({ entryPoint }: NodeView): boolean {
+  if (entryPoint?.asked !== true) return false;
+  const { phase, data, configured } = entryPoint.state;
+  return phase === 'waiting' && data === 'none' && configured === 'no';
 }
 
 /** Those that a command waits for, or refuses at. A standby cluster is needed most when its source or a store is gone. */
@@ -167,12 +184,12 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
   if (!postgres.accepting) {
     if (postgres.busy === true) return undefined;
     if (entryPoint?.asked === true) {
-      const { phase, message, data, configured, fenced_by: fencer } = entryPoint.state;
+      const { phase, message, fenced_by: fencer } = entryPoint.state;
       if (fencer !== undefined)
         return `it is fenced by cluster ${fencer}, and the others are not yet or no more; ${afterFence}`;
       // a standby cluster has no members
       const belongs = view.members.some(({ id }) => id === node.id) || standbyOf(view)?.role === 'following';
-      const isEmptied = phase === 'waiting' && data === 'none' && configured === 'no' && belongs;
+      const isEmptied = hasEmptyVolume(node) && belongs;
       const remedy = isEmptied ? `; its volume is empty, and ${commandName('start')} has it copy the data again` : '';
       return (
         startingProblem(view, node) ?? `${phase}: ${message || postgres.problem}${copiedPhrase(view, node)}${remedy}`

@@ -266,6 +266,18 @@ it('the status of an emptied server names start, which has it follow again', asy
   expect(follower(west, 2).copy).toBe('first');
 });
 
+it.each(['east', 'west'] as const)('the status of %s names the ways out when every volume is empty', async (name) => {
+  const { world, [name]: site } = twoSites();
+  const advice = async () => {
+    const view = await world.command(site, readStatus);
+    return view && problemsOf(view).filter((problem) => problem.startsWith('no server has data'));
+  };
+  for (const id of [1, 2]) site.server(id).loseVolume();
+  expect(await advice()).toEqual([]);
+  site.server(3).loseVolume();
+  expect(await advice()).toEqual([expect.stringMatching(/first deploy.*restore .*--to latest.*destroy/)]);
+});
+
 it("the source's retention is that of its record, or else the standby cluster's own", () => {
   const { east, west } = twoSites({ backup: { ...store, days: 7 } }, { backup: { ...store, days: 60 } });
   expect(sourceRetention(west.cluster)).toEqual({ days: 7, isKnown: false });
