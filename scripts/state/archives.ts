@@ -188,11 +188,8 @@ function timestampOf(time: Date): string {
   return time.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 15);
 }
 
-/**
- * A copy of backups.json may predate a rotation of the S3 keys. Keys in the environment are for the declared store, and
- * for the archive's own if none is declared.
- */
-export function withCurrentKeys(saved: Archive, declared: S3Store | undefined = saved.s3): Archive {
+/** A copy of backups.json may predate a rotation of the S3 keys. Keys in the environment are for the declared store. */
+export function withCurrentKeys(saved: Archive, declared: S3Store | undefined): Archive {
   const { s3 } = saved;
   if (s3 === undefined || s3.endpoint !== declared?.endpoint || s3.bucket !== declared.bucket) return saved;
   return { ...saved, s3: withAccess(s3, accessTo(declared, saved) ?? s3) };

@@ -53,18 +53,6 @@ describe('the archive to restore from', () => {
     expect(await secretFor('other')).toBe('old');
   });
 
-  it.each([undefined, backup])('is read with the S3 keys of the environment if backup is %j', async (declared) => {
-    const s3 = { bucket: 'backups', endpoint: 'store.example.org', region: 'here', path: '/' };
-    vi.stubEnv('PGRAFT_S3_KEY', 'key').stubEnv('PGRAFT_S3_SECRET', 'old');
-    openArchive('one', { ...backup, s3 });
-    const secretWith = async (secret: string) => {
-      vi.stubEnv('PGRAFT_S3_SECRET', secret);
-      return (await chooseArchive(live, { prefix: 'one', backup: declared })).s3?.secret;
-    };
-    expect(await secretWith('new')).toBe('new');
-    expect(await secretWith('')).toBe('old');
-  });
-
   it('is that of the servers if backups.json is an older copy, and both keys are kept', async () => {
     const { archive: old } = openArchive('one', backup, new Date('2026-12-01'));
     const newer = { name: 'one-20261210-000000', encryption: 'newer' };
