@@ -9,6 +9,7 @@ import { declaredTls, type DeclaredTls } from '../../../cluster/tls.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import { currentArchive, type Archive } from '../../state/archives.js';
 import { dueAt, firstIn, namesMissing, namesOf, newestOf } from '../../../cluster/certificates.js';
+import { systemClock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { readSecrets, secretsPath } from '../../state/secrets.js';
@@ -93,7 +94,13 @@ export async function sendTlsAtOnce(
   const { state } = await copyTls(prefix, tools.docker);
   // a certificate of the user's is taken from its files, which a command may not have
   const present = source !== undefined && tls !== undefined && tls.certificate === undefined ? undefined : state;
-  await sendIdentity(cluster, await wantedIdentity(cluster, { present, archive: source }, tools.docker), tools);
+  const identity = await wantedIdentity(cluster, { present, archive: source }, tools.docker);
+  // they keep the TLS of the time when the cluster served, and a promotion would find no trace of it
+  if (tls === undefined && identity !== undefined) {
+    const off = withIdentity(undefined, identity);
+    await sendToCompanions(await answeringObjects(prefix, tools.docker), off, { ...tools, clock: systemClock });
+  }
+  await sendIdentity(cluster, identity, tools);
 }
 
 async function sendIdentity(
@@ -126,7 +133,8 @@ export async function applyTls(cluster: HookCluster, tools: TlsTools): Promise<T
   const { state: present, silent } = await copyTls(prefix, docker, { servers });
   if (silent.length > 0)
     throw new UserError(`TLS was not changed: ${silent.join('; ')}; see ${commandName('status')}, then deploy again`);
-  const archive = signerOf(present) === undefined ? currentArchive(prefix) : undefined;
+  // without TLS the servers have no CA, and this folder may have one that was replaced since
+  const archive = signerOf(present) === undefined || present?.links === 'off' ? currentArchive(prefix) : undefined;
   const kept = tools.keepsUsersCertificate === true && tls?.certificate !== undefined ? present : undefined;
   const identity = kept ?? (await wantedIdentity(cluster, { present, archive }, docker));
   if (identity === undefined) return undefined;

@@ -1,15 +1,27 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { dayMs, firstIn, namesMissing } from '../../../../../cluster/certificates.js';
 import { generateSecrets, knownSecrets, removeSecrets, secretsPath } from '../../../../../scripts/state/secrets.js';
-import { authorityPath, readTls, serverLines, signerOf, tlsPath } from '../../../../../scripts/state/tls-state.js';
+import {
+  authorityPath,
+  readTls,
+  serverLines,
+  signerOf,
+  tlsPath,
+  writeTls,
+} from '../../../../../scripts/state/tls-state.js';
 import { sendSecrets } from '../../../../../scripts/operations/shared/node-commands.js';
-import { adoptTls } from '../../../../../scripts/operations/tls/apply.js';
+import { writeArchives } from '../../../../../scripts/state/archives.js';
+import { askStore } from '../../../../../scripts/operations/backups/restore-data.js';
+import { authorityLines } from '../../../../../scripts/operations/backups/stored-authority.js';
+import { adoptTls, sendTlsAtOnce } from '../../../../../scripts/operations/tls/apply.js';
 import { rotateTls } from '../../../../../scripts/operations/tls/rotate.js';
 import { checkSettings } from '../../../../../cluster/settings/checks.js';
 import { issued, writeIdentity } from '../../../../support/certificates.js';
 import { failed, fakeDocker, healthyView, ok, unanswered } from '../../fakes.js';
 import { declared, markFormed, newHome, World } from './world.js';
+
+vi.mock('../../../../../scripts/operations/backups/restore-data.js', () => ({ askStore: vi.fn() }));
 
 const required = { tls: true, requireTls: true };
 const names = declared(required).tls?.names ?? [];
@@ -91,6 +103,24 @@ describe('a deploy', () => {
     await world.deploy({ tls: { names: ['db.example.com'] } });
     expect(world.state()?.authority).toBe(before?.authority);
     expect(namesMissing(firstIn(world.state()?.certificate ?? ''), ['db.example.com', ...names])).toEqual([]);
+  });
+
+  it("turns TLS on with the archive's newest CA, in a folder that has missed a rotation", async () => {
+    const former = await issued({ names, now: Date.now() - dayMs });
+    const newest = await issued({ names });
+    writeTls('pgraft', { ...former, links: 'off', clients: 'allow' });
+    writeArchives('pgraft', [{ name: 'pgraft-20270101-000000', encryption: 'key' }]);
+    vi.mocked(askStore).mockResolvedValue([former, newest].flatMap(authorityLines));
+    await world.deploy({ tls: true });
+    expect(world.state()?.authority).toBe(newest.authority);
+  });
+
+  it('of a standby cluster takes TLS from the companions too, which have it if the cluster has served', async () => {
+    await world.deploy({ tls: true });
+    const sent: string[] = [];
+    world.override = (name, [, command]) => (command === 'tls' && sent.push(name) > 0 ? ok() : undefined);
+    await sendTlsAtOnce(declared({}), undefined, world.tools);
+    expect(sent).toEqual(['pgraft-rw', 'pgraft-exporter', ...world.servers.map(({ container }) => container)]);
   });
 
   it.each([
