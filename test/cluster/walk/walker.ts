@@ -1,7 +1,7 @@
 /** Takes one step after the other, and checks each. */
 import { picker } from '../../support/lots.js';
 import { Application } from './application.js';
-import { archiveOf } from './archive.js';
+import { archiveOf, awaitArchived } from './archive.js';
 import { expectAllWell } from './checks.js';
 import { commands } from './commands.js';
 import { edits } from './edits.js';
@@ -36,9 +36,7 @@ export class Walker {
     team.declare(next);
     if (before.standby !== undefined && next.standby !== undefined && next.serving === before.serving) {
       if (archiveOf(team) !== archive) await followNewArchive(team);
-      // no status names this case, so it is taken from the guide
-      else if (changes.must.length + changes.may.length > 0)
-        await team.must('follow', { site: team.standbySite, env: team.keys });
+      else await followSecrets(team, changes);
     }
     // the cluster would fail back in the middle of a later step
     const isElsewhere = async () => !(await team.primary()).endsWith('-replica1');
@@ -53,6 +51,12 @@ export class Walker {
   async end(): Promise<void> {
     await this.#application.end();
   }
+}
+
+/** No status names this case, so it is taken from the guide. A rotation has archived its change, and a deploy has not. */
+async function followSecrets(team: Team, { must, may }: Changes): Promise<void> {
+  if (may.length > 0) await awaitArchived(team);
+  if (must.length + may.length > 0) await team.must('follow', { site: team.standbySite, env: team.keys });
 }
 
 function changesOf({ operation, toggles }: Step): Changes {
