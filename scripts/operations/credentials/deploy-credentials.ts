@@ -9,6 +9,7 @@ import { roleVolume, type RoleLogin } from '../../../cluster/role-credentials.js
 import { credentialsVolume } from '../../../cluster/topology.js';
 import { declarationRecord } from '../../access/declaration-record.js';
 import type { Live } from '../../access/open.js';
+import { ofCommand, recoverFromServers } from '../../access/recover-secrets.js';
 import { readServerRecords } from '../../access/server-records.js';
 import { isPassive, readSiteIfKnown, type Site } from '../../access/site.js';
 import { isCertificateSecret, readLogins, unknownRolePassword, type Login } from '../../catalog/passwords.js';
@@ -26,18 +27,49 @@ export async function deployCredentials(cluster: HookCluster, live: Live, report
     throw new UserError(`no server of ${prefix} gives its secrets; start the servers, then deploy again`);
   const password = live.secrets.application_password;
   const login = { volume: credentialsVolume(prefix), role: 'app', database: 'app', password };
-  if (isPassive(await siteOf(cluster, live)))
-    return writeKnown(cluster, [isPlaceholder(password) ? { ...login, password: undefined } : login], live, report);
+  const site = await siteOf(cluster, live);
+  if (isPassive(site)) {
+    const own = isPlaceholder(password) ? undefined : password;
+    // a demoted cluster answers no SQL, and its passwords do not change
+    const known = site.following === undefined ? own : await followedPassword(own, live).catch(warnUnasked(report));
+    return writeKnown(cluster, [{ ...login, password: known }], live, report);
+  }
   if (isPlaceholder(password))
     throw new UserError(`the credentials were not written: ${unknownPassword(prefix)}, then deploy again`);
+  const verifier = await readAppVerifier(live);
+  if (verifier !== undefined && !fitsVerifier(password, verifier))
+    throw new UserError(`the credentials were not written: ${changedPassword(prefix)}, then deploy again`);
+  return writeLogins(cluster, [login], live.docker);
+}
+
+/** A check by a login would also fail while the role or its database is closed on purpose. */
+async function readAppVerifier(live: Live): Promise<string | undefined> {
   const query = await awaitReader(live);
-  // not by a login, which would also fail while the role or its database is closed on purpose
   const [app] = await query<{ verifier: string }>(
     "select coalesce(rolpassword, '') as verifier from pg_authid where rolname = 'app'",
   );
-  if (app !== undefined && !fitsVerifier(password, app.verifier))
-    throw new UserError(`the credentials were not written: ${changedPassword(prefix)}, then deploy again`);
-  return writeLogins(cluster, [login], live.docker);
+  return app?.verifier;
+}
+
+/** That of role `app` in the replayed data, if it is known. The source may have replaced `own`. */
+async function followedPassword(own: string | undefined, live: Live): Promise<string | undefined> {
+  const verifier = await readAppVerifier(live);
+  if (verifier === undefined || (own !== undefined && fitsVerifier(own, verifier))) return own;
+  const chosen = await recoverFromServers(live.docker, live.prefix, ofCommand);
+  return (
+    chosen &&
+    Object.values(chosen.history)
+      .flat()
+      .find((one) => fitsVerifier(one, verifier))
+  );
+}
+
+function warnUnasked(report: Report) {
+  return (error: unknown) => {
+    if (error instanceof InterruptedError) throw error;
+    report.note(`warning: no server can be asked for its roles: ${messageOf(error)}`);
+    return undefined;
+  };
 }
 
 /** Those of declared roles. Call it after the hook Catalog. @throws UserError */
@@ -64,13 +96,8 @@ export async function deployRoleCredentials(
       throw new UserError(`the credentials were not written: ${unknownRolePassword(unknown.role)}; then deploy again`);
     return writeLogins(cluster, logins, live.docker);
   }
-  const warn = (error: unknown) => {
-    if (error instanceof InterruptedError) throw error;
-    report.note(`warning: no server can be asked for its roles: ${messageOf(error)}`);
-    return undefined;
-  };
   // a demoted cluster answers no SQL
-  const known = site.following === undefined ? undefined : await read().catch(warn);
+  const known = site.following === undefined ? undefined : await read().catch(warnUnasked(report));
   const catalog = (await readServerRecords(prefix, live.docker)).get(declarationRecord)?.catalog;
   const logins = loginsWith(known).map(({ password, ...login }) => {
     // the source's role may log in another way than it will after a promotion

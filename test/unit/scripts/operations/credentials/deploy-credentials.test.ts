@@ -6,11 +6,13 @@ import { expect, it, vi } from 'vitest';
 import { roleVolume } from '../../../../../cluster/role-credentials.js';
 import { credentialsVolume } from '../../../../../cluster/topology.js';
 import { Engine } from '../../../../../scripts/access/engine.js';
+import { passwordHistory } from '../../../../../scripts/access/held-secrets.js';
 import { findTls } from '../../../../../scripts/access/server-tls.js';
 import { runArguments } from '../../../../../scripts/access/temporary-container.js';
 import { clientIdentity } from '../../../../../scripts/catalog/client-certificate.js';
 import { newPassword } from '../../../../../scripts/catalog/passwords.js';
 import { clusterDirectory } from '../../../../../scripts/lib/paths.js';
+import { verifierOf } from '../../../../../scripts/lib/verifier.js';
 import {
   deployCredentials,
   deployRoleCredentials,
@@ -128,4 +130,18 @@ it.each([
 it('a cluster that accepts writes refuses a deploy with a password that is not known', async () => {
   const { east, deploy } = scene({ roles });
   await expect(deploy(east)).rejects.toThrow('the credentials were not written: the password of role web');
+});
+
+it('a deploy of a standby cluster writes the password of app that fits its data, and else keeps that of the volume', async () => {
+  const { world, west, create, deploy, ofApp } = scene({ roles });
+  create(west);
+  let verifier = verifierOf('rotated');
+  west.rows.push([/pg_authid where rolname = 'app'/, () => [{ verifier }]]);
+  west.store(passwordHistory, { app: [passwords.app], postgres: [passwords.postgres], others: ['rotated'] });
+  await deploy(west);
+  expect(ofApp(west)).toMatchObject({ password: 'rotated' });
+  verifier = verifierOf('rotated again');
+  await deploy(west);
+  expect(ofApp(west)).toMatchObject({ password: 'rotated' });
+  expect(world.notes).toContainEqual(expect.stringContaining('the secret of role app is not known here'));
 });
