@@ -55,6 +55,12 @@ interface Place {
   readonly image: string;
 }
 
+interface Servers {
+  readonly prefix: string;
+  /** One of them lends its image. */
+  readonly containers: readonly Container[];
+}
+
 export interface VolumeLogin {
   readonly volume: string;
   readonly role: string;
@@ -130,8 +136,7 @@ async function secretOf(role: string, password: string): Promise<Secret> {
 }
 
 async function keptSecret({ hasCertificate = false }: VolumeLogin, writing: Writing, engine: Engine): Promise<Secret> {
-  const read = async (name: string) =>
-    (await runWriter(`cd /credentials && { [ ! -e ${name} ] || cat ${name}; }`, '', writing, engine)) || pending;
+  const read = async (name: string) => (await readFile(name, writing, engine)) || pending;
   if (!hasCertificate) return { password: await read('password') };
   return { identity: { key: await read(clientFiles.key), certificate: await read(clientFiles.certificate) } };
 }
@@ -155,32 +160,49 @@ export async function updateCredentialsAuthority(
 /**
  * Replaces the password, or the certificate, in the volumes of `role`, on every machine that answers.
  *
- * @param containers the servers, of which one lends its image
  * @returns the volumes' names
  * @throws UserError when a machine does not answer, or Docker cannot write a volume
  */
 export async function updateRolePassword(
-  { prefix, containers }: { readonly prefix: string; readonly containers: readonly Container[] },
+  servers: Servers,
   { role, password }: { readonly role: string; readonly password: string },
   all: Engines,
 ): Promise<string[]> {
   const update = async (engine: Engine) => {
-    const volumes = (await volumesOn(engine, prefix)).filter((volume) =>
-      role === 'app' ? volume === credentialsVolume(prefix) : isRoleVolume(prefix, volume, role),
-    );
-    const image = containers.find(({ machine }) => machine === engine.machine?.id)?.image;
-    for (const volume of volumes) {
-      if (image === undefined)
-        throw new UserError(`no server runs beside volume ${volume}, whose image could write it`);
+    const volumes = await volumesOfRole(servers, role, engine);
+    for (const writing of volumes) {
       if (isCertificateSecret(password))
-        await writeFiles(filesOf(await clientIdentity(role, password)), { volume, image }, engine);
-      else await runWriter(replacePassword, `${password}\n`, { volume, image }, engine);
+        await writeFiles(filesOf(await clientIdentity(role, password)), writing, engine);
+      else await runWriter(replacePassword, `${password}\n`, writing, engine);
     }
-    return volumes;
+    return volumes.map(({ volume }) => volume);
   };
   const updates = activeEngines(all).engines.map(update);
   await Promise.allSettled(updates);
   return [...new Set((await Promise.all(updates)).flat())];
+}
+
+/** The password in each volume of `role`; empty where it has none. @throws UserError when one cannot be read */
+export async function readRolePasswords(servers: Servers, role: string, all: Engines): Promise<string[]> {
+  const passwords: string[] = [];
+  for (const engine of activeEngines(all).engines) {
+    for (const writing of await volumesOfRole(servers, role, engine))
+      passwords.push(await readFile('password', writing, engine));
+  }
+  return passwords;
+}
+
+async function volumesOfRole({ prefix, containers }: Servers, role: string, engine: Engine): Promise<Writing[]> {
+  const volumes = (await volumesOn(engine, prefix)).filter((volume) => isVolumeOf(prefix, volume, role));
+  const image = containers.find(({ machine }) => machine === engine.machine?.id)?.image;
+  return volumes.map((volume) => {
+    if (image === undefined) throw new UserError(`no server runs beside volume ${volume}, whose image could write it`);
+    return { volume, image };
+  });
+}
+
+function isVolumeOf(prefix: string, volume: string, role: string): boolean {
+  return role === 'app' ? volume === credentialsVolume(prefix) : isRoleVolume(prefix, volume, role);
 }
 
 /** @throws UserError when a machine does not answer */
@@ -198,6 +220,11 @@ interface Writing {
   readonly volume: string;
   readonly image: string;
   readonly uid?: number | undefined;
+}
+
+/** Empty if there is no such file. */
+async function readFile(name: string, writing: Writing, engine: Engine): Promise<string> {
+  return runWriter(`cd /credentials && { [ ! -e ${name} ] || cat ${name}; }`, '', writing, engine);
 }
 
 async function writeFiles(files: Record<string, string | undefined>, writing: Writing, engine: Engine) {

@@ -8,16 +8,17 @@ import { isClusterRole } from '../../../cluster/settings/catalog.js';
 import { answeringObjects } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import { spreadServerRecords } from '../../access/server-records.js';
-import { findPassword, isCertificateSecret } from '../../catalog/passwords.js';
+import { findPassword, isCertificateSecret, unknownRolePassword } from '../../catalog/passwords.js';
 import { awaitPrimary, awaitReader, type Query } from '../../catalog/session.js';
 import { InterruptedError, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
+import { fitsVerifier } from '../../lib/verifier.js';
 import { acceptCertificates } from '../access/client-authorities.js';
 import { runIn } from '../../access/image/client.js';
 import { snippets } from '../../access/image/snippets.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { declaresCertificate } from '../credentials/deploy-credentials.js';
-import { hasCredentials, updateRolePassword } from '../credentials/write-credentials.js';
+import { hasCredentials, readRolePasswords, updateRolePassword } from '../credentials/write-credentials.js';
 import { spreadPasswords } from '../shared/spread-passwords.js';
 
 const deadline = 60_000;
@@ -62,7 +63,7 @@ export async function renewCredentials(live: Live, catalog: Catalog | undefined,
 }
 
 /**
- * Gives each credentials volume the password that its role has in the data.
+ * Gives each credentials volume the password that its role has in the data, and warns if that is not known and the volume lacks it.
  *
  * @param catalog leaves out the roles that do not log in as it declares yet, since their volumes have the declared files
  */
@@ -72,14 +73,18 @@ async function updateCredentials(live: Live, query: Query, report: Report, catal
   if (chosen === undefined) throw new Error('no server gives its secrets');
   const stored = Object.values(chosen.history).flat();
   const logins = await query<{ role: string; verifier: string }>(
-    'select rolname as role, rolpassword as verifier from pg_authid where rolpassword is not null',
+    "select rolname as role, coalesce(rolpassword, '') as verifier from pg_authid where rolcanlogin or rolpassword is not null",
   );
   const { containers } = await answeringObjects(prefix, docker);
   for (const { role, verifier } of logins.filter(({ role }) => role === 'app' || !isClusterRole(role))) {
     const password = findPassword(stored, role, verifier);
-    if (password === undefined || declaresCertificate(catalog, role) === !isCertificateSecret(password)) continue;
-    await attempt(report, `a credentials volume of role ${shownName(role)} may have a former password`, async () =>
-      updateRolePassword({ prefix, containers }, { role, password }, docker),
-    );
+    if (password !== undefined && declaresCertificate(catalog, role) === !isCertificateSecret(password)) continue;
+    await attempt(report, `a credentials volume of role ${shownName(role)} may have a former password`, async () => {
+      if (password !== undefined) await updateRolePassword({ prefix, containers }, { role, password }, docker);
+      else if (
+        (await readRolePasswords({ prefix, containers }, role, docker)).some((one) => !fitsVerifier(one, verifier))
+      )
+        report.note(`warning: a credentials volume may not work: ${unknownRolePassword(role)}`);
+    });
   }
 }

@@ -17,7 +17,9 @@ import {
   deployCredentials,
   deployRoleCredentials,
 } from '../../../../../scripts/operations/credentials/deploy-credentials.js';
+import { updateRolePassword } from '../../../../../scripts/operations/credentials/write-credentials.js';
 import { steps } from '../../../../../scripts/operations/reconcile/steps.js';
+import { renewCredentials } from '../../../../../scripts/operations/recovery/settle-passwords.js';
 import { issued } from '../../../../support/certificates.js';
 import { passwords } from '../../fake-site-node.js';
 import type { Context, FakeSite } from '../../fake-site.js';
@@ -77,7 +79,7 @@ function scene(context: Context) {
     );
   const ofWeb = ({ prefix }: FakeSite) => filesIn(roleVolume(prefix, login));
   const ofApp = ({ prefix }: FakeSite) => filesIn(credentialsVolume(prefix));
-  return { ...sites, create, step, deploy, ofWeb, ofApp };
+  return { ...sites, logins, create, step, deploy, ofWeb, ofApp };
 }
 
 it.each([
@@ -144,4 +146,28 @@ it('a deploy of a standby cluster writes the password of app that fits its data,
   await deploy(west);
   expect(ofApp(west)).toMatchObject({ password: 'rotated' });
   expect(world.notes).toContainEqual(expect.stringContaining('the secret of role app is not known here'));
+});
+
+it('promote warns of a volume whose role has a password that is not known', async () => {
+  const { world, west, logins, promote, deploy } = scene({ roles });
+  logins.set(west, [{ role: 'web', verifier: verifierOf('by hand') }]);
+  await deploy(west);
+  await promote();
+  expect(world.notes).toContainEqual(expect.stringContaining('may not work: the password of role web is not known'));
+});
+
+it('a password that is not known is no warning if the volume has it, or the role has no volume', async () => {
+  const { world, east, logins, create, deploy } = scene({ roles });
+  const { password } = newPassword('forgotten', 'web');
+  create(east);
+  await deploy(east);
+  await world.command(east, async ({ prefix, docker }) =>
+    updateRolePassword({ prefix, ...(await docker.objects(prefix)) }, { role: 'web', password }, docker),
+  );
+  logins.set(east, [
+    { role: 'web', verifier: verifierOf(password) },
+    { role: 'other', verifier: verifierOf('by hand') },
+  ]);
+  await world.command(east, async (live) => renewCredentials(live, undefined, world.report));
+  expect(world.notes).not.toContainEqual(expect.stringContaining('credentials volume'));
 });
