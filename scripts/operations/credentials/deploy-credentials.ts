@@ -108,7 +108,8 @@ export async function deployRoleCredentials(
       password: isCertificateSecret(password) === hasCertificate ? password : undefined,
     };
   });
-  return writeKnown(cluster, logins, live, report);
+  const withSecret = roles.filter((role) => known?.get(role)?.password !== undefined);
+  return writeKnown(cluster, logins, live, report, withSecret);
 }
 
 /** Undefined unless `role` is declared. */
@@ -122,12 +123,22 @@ async function siteOf({ prefix, standbyOf }: HookCluster, { docker }: Live): Pro
   return standbyOf === undefined ? {} : readSiteIfKnown(prefix, docker);
 }
 
-async function writeKnown(cluster: HookCluster, logins: readonly VolumeLogin[], live: Live, report: Report) {
+/** @param withSecret roles whose secret is known, so that a login lacks it only if it is declared to log in another way */
+async function writeKnown(
+  cluster: HookCluster,
+  logins: readonly VolumeLogin[],
+  live: Live,
+  report: Report,
+  withSecret: readonly string[] = [],
+) {
   await writeLogins(cluster, logins, live.docker, { mayLackAuthority: true });
   for (const role of new Set(logins.filter(({ password }) => password === undefined).map(({ role }) => role))) {
     report.note(
-      `warning: the secret of role ${shownName(role)} is not known here, so its credentials may not work until ` +
-        `${commandName('follow')} or ${commandName('promote')} finds or creates the role`,
+      withSecret.includes(role)
+        ? `warning: clientCertificate of role ${shownName(role)} differs from the source's data, so its credentials do not work; ` +
+            `deploy the source with the same setting, then run ${commandName('follow')}`
+        : `warning: the secret of role ${shownName(role)} is not known here, so its credentials may not work until ` +
+            `${commandName('follow')} or ${commandName('promote')} finds or creates the role`,
     );
   }
 }

@@ -114,13 +114,13 @@ it('follow completes the volumes of a demoted cluster that got tls and a role wi
 });
 
 it.each([
-  ['lacks', false],
-  ['has with a certificate', true],
-])('promote gives its password to the volume of a role that the source %s', async (_, hasCertificate) => {
+  ['lacks', false, 'the secret of role web is not known here'],
+  ['has with a certificate', true, "clientCertificate of role web differs from the source's data"],
+])('promote gives its password to the volume of a role that the source %s', async (_, hasCertificate, warning) => {
   const { world, west, promote, follow, create, step, deploy, ofWeb } = scene({ roles });
   if (hasCertificate) create(west, true);
   await deploy(west);
-  expect(world.notes).toContainEqual(expect.stringContaining('the secret of role web is not known here'));
+  expect(world.notes.filter((note) => note.includes('role web'))).toEqual([expect.stringContaining(warning)]);
   await follow(west);
   let password = '';
   step('catalog', () => (password = create(west)));
