@@ -51,11 +51,15 @@ export async function findSourceArchive(cluster: Standby, { present, name }: Cho
   const content = await openStores(source, reader, prefix)({ s3 });
   const chosen = chooseName(content, { source, name, where: storeText({ s3 }, source) });
   const sealed = content.sealed.filter((one) => one.name === chosen).map(({ text }) => text);
-  const [unsealed] = present?.name === chosen ? [] : await unseal(sealed, readPrivateKeys());
-  const key =
-    known.find((one) => one.name === chosen) ??
-    unsealed ??
-    readFollowedKeys(prefix, source).find((one) => one.name === chosen);
+  const kept = known.find((one) => one.name === chosen);
+  const open = async () => unseal(sealed, readPrivateKeys());
+  const unlessKept = (error: unknown) => {
+    // with the archive's key at hand, the sealed one would only tell newer libraries
+    if (kept !== undefined && error instanceof UserError) return [];
+    throw error;
+  };
+  const [unsealed] = present?.name === chosen ? [] : await open().catch(unlessKept);
+  const key = kept ?? unsealed ?? readFollowedKeys(prefix, source).find((one) => one.name === chosen);
   if (key === undefined)
     throw new UserError(
       `the key of archive ${chosen} is not known here; ${givePrivateKey} of cluster ${source}, or put its backups.json at ` +

@@ -98,6 +98,16 @@ describe('a deploy with standbyOf', () => {
     expect(withoutKey).toMatch(/add pg_cron to preloadLibraries.*backups.json is outdated/);
   });
 
+  it.each([
+    ['PGRAFT_AGE_KEY', 'no key'],
+    ['PGRAFT_AGE_KEY', 'AGE-SECRET-KEY-1SHORT'],
+    ['PGRAFT_AGE_KEY_FILE', 'missing.txt'],
+  ])("needs no usable private key beside the source's backups.json: %s = %s", async (name, value) => {
+    const sites = beforeFirstDeploy();
+    vi.stubEnv(name, value);
+    await expect(begin(sites, sites.west)).resolves.toBe(true);
+  });
+
   it('begins again after a loss during the promotion, but not once its own archive has later commits', async () => {
     const sites = twoSites();
     const { world, west } = sites;
