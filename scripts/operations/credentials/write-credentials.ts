@@ -201,14 +201,19 @@ async function volumesOfRole({ prefix, containers }: Servers, role: string, engi
   });
 }
 
-function isVolumeOf(prefix: string, volume: string, role: string): boolean {
+export function isVolumeOf(prefix: string, volume: string, role: string): boolean {
   return role === 'app' ? volume === credentialsVolume(prefix) : isRoleVolume(prefix, volume, role);
 }
 
 /** @throws UserError when a machine does not answer */
 export async function hasCredentials(prefix: string, all: Engines): Promise<boolean> {
+  return (await listCredentials(prefix, all)).length > 0;
+}
+
+/** The volumes on all machines. @throws UserError when one does not answer */
+export async function listCredentials(prefix: string, all: Engines): Promise<string[]> {
   const volumes = await Promise.all(activeEngines(all).engines.map(async (engine) => volumesOn(engine, prefix)));
-  return volumes.flat().length > 0;
+  return volumes.flat();
 }
 
 async function volumesOn(engine: Engine, prefix: string): Promise<string[]> {

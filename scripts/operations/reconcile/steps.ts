@@ -136,7 +136,8 @@ async function authority({ cluster, docker }: Run): Promise<void> {
 }
 
 async function credentials(run: Run): Promise<void> {
-  await run.withLive(async (live) => renewCredentials(live, run.catalog, run.report));
+  const isFollowing = run.site?.following !== undefined;
+  await run.withLive(async (live) => renewCredentials(live, run.catalog, run.report, { isFollowing }));
 }
 
 /** Protect may have run in a deploy that failed before it stored its declaration, so the stored one releases nothing. */

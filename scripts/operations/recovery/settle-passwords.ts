@@ -9,7 +9,7 @@ import { answeringObjects } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import { spreadServerRecords } from '../../access/server-records.js';
 import { findPassword, isCertificateSecret, unknownRolePassword } from '../../catalog/passwords.js';
-import { awaitPrimary, awaitReader, type Query } from '../../catalog/session.js';
+import { awaitPrimary, awaitReader, findReader, type Query } from '../../catalog/session.js';
 import { InterruptedError, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { fitsVerifier } from '../../lib/verifier.js';
@@ -18,7 +18,12 @@ import { runIn } from '../../access/image/client.js';
 import { snippets } from '../../access/image/snippets.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { declaresCertificate } from '../credentials/deploy-credentials.js';
-import { hasCredentials, readRolePasswords, updateRolePassword } from '../credentials/write-credentials.js';
+import {
+  isVolumeOf,
+  listCredentials,
+  readRolePasswords,
+  updateRolePassword,
+} from '../credentials/write-credentials.js';
 import { spreadPasswords } from '../shared/spread-passwords.js';
 
 const deadline = 60_000;
@@ -55,10 +60,19 @@ async function attempt(report: Report, risk: string, work: () => Promise<unknown
 }
 
 /** A source may have rotated a password since the last deploy, or a repair has created a role. A failure is a warning. */
-export async function renewCredentials(live: Live, catalog: Catalog | undefined, report: Report): Promise<void> {
+export async function renewCredentials(
+  live: Live,
+  catalog: Catalog | undefined,
+  report: Report,
+  { isFollowing = false } = {},
+): Promise<void> {
   await attempt(report, 'a credentials volume may have a former password', async () => {
-    if (await hasCredentials(live.prefix, live.docker))
-      await updateCredentials(live, await awaitReader(live), report, catalog);
+    const volumes = await listCredentials(live.prefix, live.docker);
+    if (volumes.length === 0) return;
+    // a standby cluster has no election to wait for
+    const query = isFollowing ? await findReader(live) : await awaitReader(live);
+    if (query === undefined) throw new Error('no server can be asked for its roles');
+    await updateCredentials(live, query, report, catalog, volumes);
   });
 }
 
@@ -66,8 +80,15 @@ export async function renewCredentials(live: Live, catalog: Catalog | undefined,
  * Gives each credentials volume the password that its role has in the data, and warns if that is not known and the volume lacks it.
  *
  * @param catalog leaves out the roles that do not log in as it declares yet, since their volumes have the declared files
+ * @param volumes leaves out the roles that have none of them
  */
-async function updateCredentials(live: Live, query: Query, report: Report, catalog?: Catalog): Promise<void> {
+async function updateCredentials(
+  live: Live,
+  query: Query,
+  report: Report,
+  catalog?: Catalog,
+  volumes?: readonly string[],
+): Promise<void> {
   const { prefix, docker } = live;
   const chosen = await spreadPasswords(prefix, { docker, report });
   if (chosen === undefined) throw new Error('no server gives its secrets');
@@ -77,6 +98,7 @@ async function updateCredentials(live: Live, query: Query, report: Report, catal
   );
   const { containers } = await answeringObjects(prefix, docker);
   for (const { role, verifier } of logins.filter(({ role }) => role === 'app' || !isClusterRole(role))) {
+    if (volumes?.some((volume) => isVolumeOf(prefix, volume, role)) === false) continue;
     const password = findPassword(stored, role, verifier);
     if (password !== undefined && declaresCertificate(catalog, role) === !isCertificateSecret(password)) continue;
     await attempt(report, `a credentials volume of role ${shownName(role)} may have a former password`, async () => {

@@ -48,7 +48,7 @@ function scene(context: Context) {
     const args = container.command.map((word) => word.replace('/credentials', join(root, volume)).replace(':0"', '"'));
     return ok(execFileSync('sh', args, { input: options.input, encoding: 'utf8' }));
   });
-  vi.spyOn(Engine.prototype, 'rows').mockImplementation(async function (this: Engine, args) {
+  const rows = vi.spyOn(Engine.prototype, 'rows').mockImplementation(async function (this: Engine, args) {
     if (args.at(-1)?.endsWith('-credentials') === true) return readdirSync(root).map((name) => [name]);
     const { stdout } = await this.run(args, { deadline: 1_000 });
     return stdout.split('\n').flatMap((line) => (line === '' ? [] : [line.split('\t')]));
@@ -79,7 +79,7 @@ function scene(context: Context) {
     );
   const ofWeb = ({ prefix }: FakeSite) => filesIn(roleVolume(prefix, login));
   const ofApp = ({ prefix }: FakeSite) => filesIn(credentialsVolume(prefix));
-  return { ...sites, logins, create, step, deploy, ofWeb, ofApp };
+  return { ...sites, rows, logins, create, step, deploy, ofWeb, ofApp };
 }
 
 it.each([
@@ -170,4 +170,26 @@ it('a password that is not known is no warning if the volume has it, or the role
   ]);
   await world.command(east, async (live) => renewCredentials(live, undefined, world.report));
   expect(world.notes).not.toContainEqual(expect.stringContaining('credentials volume'));
+});
+
+it('the volumes are not listed again for roles that have none', async () => {
+  const { world, east, rows, logins, create, deploy } = scene({ roles });
+  create(east);
+  await deploy(east);
+  logins.set(
+    east,
+    ['one', 'two'].map((role) => ({ role, ...newPassword(passwords.postgres, role) })),
+  );
+  rows.mockClear();
+  await world.command(east, async (live) => renewCredentials(live, undefined, world.report));
+  expect(rows.mock.calls.filter(([args]) => args.at(-1)?.endsWith('-credentials') === true)).toHaveLength(1);
+});
+
+it('a standby cluster that serves no reads is not awaited for its passwords', async () => {
+  const { world, west, create, deploy } = scene({ roles });
+  create(west);
+  await deploy(west);
+  for (const server of west.servers) server.system = undefined;
+  await world.command(west, async (live) => renewCredentials(live, undefined, world.report, { isFollowing: true }));
+  expect(world.notes.at(-1)).toMatch(/former password: no server can be asked for its roles$/);
 });
