@@ -7,6 +7,7 @@ import { hookAddress } from '../../../cluster/hooks.js';
 import { nodeName } from '../../../cluster/topology.js';
 import { containersOf, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { identityRecord } from '../../access/identity.js';
+import { readProtection } from '../../access/protection.js';
 import { ifMajority, readServerRecords } from '../../access/server-records.js';
 import { unlessRefusal, UserError } from '../../lib/errors.js';
 import { field, type TerraformPlan } from '../../plan/terraform-plan.js';
@@ -64,17 +65,19 @@ export async function findGap(
   const identity = held && (managed.marker ?? (isOwn ? held : randomUUID()));
   if (identity !== held && !isVouchedFor) return {};
   const lacksSomething = taken.length + refused.length > 0 || identity !== held;
-  if (!lacksSomething && !(await isUnfinished(cluster, plan, records?.get(declarationRecord)))) return {};
+  const applied = records?.get(declarationRecord);
   const found = await docker.objects(prefix);
+  const isDue = lacksSomething || (await hasWrongHolders(cluster, plan, applied, found, docker));
+  if (!isDue && !(await isUnfinished(cluster, plan, applied))) return {};
   await expectDescribed(cluster, found);
   const stopped = stoppedAmong(objects, found);
   const lacksMarker = identity !== undefined && managed.marker === undefined;
-  if (!lacksSomething && !lacksMarker && resumesByItself(plan, found, stopped)) return {};
+  if (!isDue && !lacksMarker && resumesByItself(plan, found, stopped)) return {};
   const repair = { prefix, objects, containers: found.containers, taken, stopped, identity };
   return { repair, ...(identity !== held && { newIdentity: identity }) };
 }
 
-function isDone({ resources }: TerraformPlan, hook: 'guard' | 'join'): boolean {
+function isDone({ resources }: TerraformPlan, hook: 'guard' | 'join' | 'protect'): boolean {
   return resources.get(hookAddress(hook))?.action === 'none';
 }
 
@@ -87,6 +90,23 @@ function withoutBareVolumes(
   if (isGuarded && all.every(({ kind }) => kind === 'volume')) return [];
   const used = [...nodes.map(({ volume }) => volume), ...all.flatMap(({ made }) => made?.uses ?? [])];
   return all.filter(({ kind, name }) => kind !== 'volume' || used.includes(name));
+}
+
+/**
+ * A deploy starts or removes holders before it stores its declaration. The stored one must agree with the code, because
+ * the state may be older than a finished deploy that has declared protection.
+ */
+async function hasWrongHolders(
+  { prefix, protectData }: HookCluster,
+  plan: TerraformPlan,
+  applied: Declaration | undefined,
+  { containers }: ClusterObjects,
+  docker: Docker,
+): Promise<boolean> {
+  if (!isDone(plan, 'protect') || applied?.cluster.protectData !== protectData) return false;
+  if (!containers.some(({ status }) => status === 'running')) return false;
+  const isHeld = (await readProtection(prefix, docker)).held.length > 0;
+  return isHeld !== protectData;
 }
 
 /** Whether the last deploy has left work undone, although the state has every object. */

@@ -36,6 +36,8 @@ const world = vi.hoisted(() => ({
   /** Undefined without a majority. */
   records: undefined as Record<string, unknown> | undefined,
   members: [] as number[],
+  /** The volumes that have a holder. */
+  held: [] as string[],
   managed: undefined as Managed | Error | undefined,
   /** Why a server cannot be spared. */
   objection: undefined as Error | undefined,
@@ -89,6 +91,8 @@ const namesOf = (objects: readonly { name: string }[] = []) => objects.map(({ na
 
 function answer(line: string, machine?: number): string {
   const here = world.things.filter((one) => one.machine === machine);
+  if (line.includes('label=pgraft.protects'))
+    return world.held.map((volume) => `${volume}-protected\trunning\t${prefix}\t${volume}\t\n`).join('');
   if (line.startsWith('container inspect'))
     return JSON.stringify(
       here.map(({ id, uses = [] }) => ({
@@ -144,7 +148,7 @@ const finished = { ...unfinished, version };
 
 beforeEach(() => {
   const records = { identity: { id: 'ours' }, declaration: { cluster: local } };
-  Object.assign(world, { records, members: [1, 2, 3], managed: undefined, objection: undefined, done: [] });
+  Object.assign(world, { records, members: [1, 2, 3], held: [], managed: undefined, objection: undefined, done: [] });
   vi.spyOn(console, 'log').mockImplementation(() => undefined);
 });
 
@@ -290,6 +294,47 @@ describe('findGap', () => {
   it('repeats them if a declared server has left the group, of which the state knows nothing', async () => {
     world.members = [1, 2];
     expect((await findGap(local, planWith(allBut(), finished), having(whole), false)).repair?.taken).toEqual([]);
+  });
+
+  describe('with a Protect that the plan leaves alone', () => {
+    const guarded = { ...local, protectData: true };
+    const hooks = { ...finished, protect: {} };
+    /** The plan runs Join. */
+    const resuming = { guard: {}, marker: { id: 'ours' }, protect: {} };
+    const gapOf = async (state: Record<string, Attributes>, cluster = local, things = whole) =>
+      findGap(cluster, planWith(allBut(), state), having(things), false);
+
+    beforeEach(() => {
+      world.held = [data(1).name];
+    });
+
+    it.each([hooks, resuming])('repeats it for holders that no stored declaration has asked for', async (state) => {
+      expect((await gapOf(state)).repair?.taken).toEqual([]);
+    });
+
+    it.each<[string, typeof world.records]>([
+      ['have stored protectData', { identity: { id: 'ours' }, declaration: { cluster: guarded } }],
+      ['have no declaration', { identity: { id: 'ours' } }],
+      ['have no majority', undefined],
+      ['are of another stack', { identity: { id: 'theirs' }, declaration: { cluster: local } }],
+    ])('does not take holders for a reason if the servers %s', async (_, records) => {
+      world.records = records;
+      expect(await gapOf(resuming)).toEqual({});
+    });
+
+    it('leaves a stopped cluster alone', async () => {
+      const stopped = whole.map((one) => ({ ...one, status: 'exited' }));
+      expect(await gapOf(hooks, local, stopped)).toEqual({});
+    });
+
+    it('repeats it if protectData has lost its holders', async () => {
+      world.records = { declaration: { cluster: guarded } };
+      const triggers = { ...version.triggers_replace, declaration: declarationHash({ cluster: guarded }) };
+      const state = { ...hooks, version: { triggers_replace: triggers } };
+      expect(await gapOf(state, guarded)).toEqual({});
+      world.held = [];
+      expect((await gapOf(state, guarded)).repair?.taken).toEqual([]);
+    });
   });
 
   it('leaves a machine that is no member to adopt', async () => {
