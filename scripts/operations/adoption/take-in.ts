@@ -67,10 +67,13 @@ export async function findGap(
   const lacksSomething = taken.length + refused.length > 0 || identity !== held;
   const applied = records?.get(declarationRecord);
   const found = await docker.objects(prefix);
-  const isDue = lacksSomething || (await hasWrongHolders(cluster, plan, applied, found, docker));
+  const stopped = stoppedAmong(objects, found);
+  const isDue =
+    lacksSomething ||
+    hasStoppedCompanion(plan, found, stopped) ||
+    (await hasWrongHolders(cluster, plan, applied, found, docker));
   if (!isDue && !(await isUnfinished(cluster, plan, applied))) return {};
   await expectDescribed(cluster, found);
-  const stopped = stoppedAmong(objects, found);
   const lacksMarker = identity !== undefined && managed.marker === undefined;
   if (!isDue && !lacksMarker && resumesByItself(plan, found, stopped)) return {};
   const repair = { prefix, objects, containers: found.containers, taken, stopped, identity };
@@ -126,9 +129,18 @@ function resumesByItself(plan: TerraformPlan, { containers }: ClusterObjects, st
       resources.get(`docker_container.${nodeName(node)}`)?.action === 'replace' &&
       resources.get(hookAddress('roll', node))?.before === undefined,
   );
-  const isLeftAlone = (id: string) =>
-    [...resources.values()].some((one) => one.before?.['id'] === id && one.action === 'none');
-  return !isDone(plan, 'join') && !lacksRoll && !stopped.some(isLeftAlone);
+  return !isDone(plan, 'join') && !lacksRoll && !leavesAlone(plan, stopped);
+}
+
+function leavesAlone({ resources }: TerraformPlan, ids: readonly string[]): boolean {
+  return [...resources.values()].some(
+    ({ before, action }) => action === 'none' && ids.some((id) => id === before?.['id']),
+  );
+}
+
+/** No hook stores anything before a companion's removal. Beside a stopped server, the user may have stopped both. */
+function hasStoppedCompanion(plan: TerraformPlan, { containers }: ClusterObjects, stopped: readonly string[]): boolean {
+  return containers.length > 0 && containers.every(({ status }) => status === 'running') && leavesAlone(plan, stopped);
 }
 
 /** Version is the first to leave the state and the last to enter it. But a kill may come before any state is saved. */

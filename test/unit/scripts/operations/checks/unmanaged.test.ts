@@ -115,7 +115,11 @@ function having(things: readonly Thing[]): Docker {
   const containers = things.flatMap(({ node, id, name, status = 'running' }) =>
     node === undefined ? [] : container(node, { id, container: name, status, postgres: undefined }),
   );
-  const docker = { ...engines, objects: async () => Promise.resolve({ containers, volumes: [], networks: [] }) };
+  const companions = (pattern: RegExp) =>
+    things.flatMap(({ name, status = 'running' }) => (pattern.test(name) ? { container: name, status } : []));
+  const others: object = { poolers: companions(/-r[wo]$/), exporters: companions(/-exporter$/) };
+  const objects = async () => Promise.resolve({ ...others, containers, volumes: [], networks: [] });
+  const docker = { ...engines, objects };
   Object.assign(world, { things, docker });
   return docker;
 }
@@ -335,6 +339,18 @@ describe('findGap', () => {
       world.held = [];
       expect((await gapOf(state, guarded)).repair?.taken).toEqual([]);
     });
+  });
+
+  it.each(['rw', 'exporter'])('replaces a stopped %s, unless a server is stopped too', async (name) => {
+    const gapOf = async (status: string, stopped: readonly number[] = []) => {
+      const servers = whole.map((one) => (stopped.includes(one.node ?? 0) ? { ...one, status: 'exited' } : one));
+      const docker = having([...servers, { kind: 'container', name: `${prefix}-${name}`, id: name, status }]);
+      return findGap(local, planWith([...allBut(), name], finished), docker, false);
+    };
+    expect((await gapOf('exited')).repair).toMatchObject({ taken: [], stopped: [name] });
+    expect(await gapOf('running')).toEqual({});
+    expect(await gapOf('exited', [2])).toEqual({});
+    expect(await gapOf('exited', [1, 2, 3])).toEqual({});
   });
 
   it('leaves a machine that is no member to adopt', async () => {
