@@ -1,7 +1,7 @@
 /** Decides what the state of a user's stack has to learn of a cluster before it is planned from. Read-only. */
 import { randomUUID } from 'node:crypto';
 import { programVersion } from '../../../base/version.mjs';
-import { declarationHash, type Declaration } from '../../../cluster/declaration.js';
+import { declarationHash } from '../../../cluster/declaration.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
 import { nodeName } from '../../../cluster/topology.js';
@@ -21,7 +21,7 @@ import {
   readMembers,
   type UnmanagedObject,
 } from '../checks/unmanaged.js';
-import { declarationRecord } from '../../access/declaration-record.js';
+import { declarationRecord, type AppliedDeclaration } from '../../access/declaration-record.js';
 import type { Repair } from './repaired-state.js';
 
 export interface Gap {
@@ -102,7 +102,7 @@ function withoutBareVolumes(
 async function hasWrongHolders(
   { prefix, protectData }: HookCluster,
   plan: TerraformPlan,
-  applied: Declaration | undefined,
+  applied: AppliedDeclaration | undefined,
   { containers }: ClusterObjects,
   docker: Docker,
 ): Promise<boolean> {
@@ -116,7 +116,7 @@ async function hasWrongHolders(
 async function isUnfinished(
   cluster: HookCluster,
   plan: TerraformPlan,
-  applied: Declaration | undefined,
+  applied: AppliedDeclaration | undefined,
 ): Promise<boolean> {
   return wasInterrupted(plan, applied) || (isDone(plan, 'join') && (await lacksMember(cluster)));
 }
@@ -144,11 +144,11 @@ function hasStoppedCompanion(plan: TerraformPlan, { containers }: ClusterObjects
 }
 
 /** Version is the first to leave the state and the last to enter it. But a kill may come before any state is saved. */
-function wasInterrupted({ resources }: TerraformPlan, applied: Declaration | undefined): boolean {
+function wasInterrupted({ resources }: TerraformPlan, applied: AppliedDeclaration | undefined): boolean {
   const { before, reason } = resources.get(hookAddress('version')) ?? {};
   if (before === undefined || reason === 'replace_because_tainted') return true;
-  // another version may compute another hash
-  if (field(before, 'version', 'triggers_replace') !== programVersion()) return false;
+  // another version may compute another hash. But if this one has stored a declaration, the state has missed that deploy
+  if (field(before, 'version', 'triggers_replace') !== programVersion()) return applied?.version === programVersion();
   return applied !== undefined && declarationHash(applied) !== field(before, 'declaration', 'triggers_replace');
 }
 

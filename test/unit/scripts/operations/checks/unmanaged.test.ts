@@ -353,6 +353,14 @@ describe('findGap', () => {
     expect(await gapOf('exited', [1, 2, 3])).toEqual({});
   });
 
+  it('repeats them if this version has stored a declaration, and the state has another version', async () => {
+    const plan = planWith(allBut(), { ...unfinished, version: { triggers_replace: { version: '0.0.1' } } });
+    world.records = { declaration: { version: '0.0.1', cluster: local } };
+    expect(await findGap(local, plan, having(whole), false)).toEqual({});
+    world.records = { declaration: { version: programVersion(), cluster: local } };
+    expect((await findGap(local, plan, having(whole), false)).repair?.taken).toEqual([]);
+  });
+
   it('leaves a machine that is no member to adopt', async () => {
     world.members = [1, 2];
     expect(await findGap(onHosts, planWith(ofTwoMachines, finished), having(spread), false)).toEqual({
