@@ -30,14 +30,23 @@ async function deploy(taking: Taking, isDangerous: boolean): Promise<void> {
   await deployStandby(team, toggles);
 }
 
-function momentsIn({ nodes }: Review): Moment[] {
+function momentsIn({ nodes, reloads, edits: made }: Review): Moment[] {
   const count = (...actions: string[]) => nodes.filter(({ action }) => actions.includes(action)).length;
   const each = (event: Moment[1], times: number) =>
     Array.from({ length: times }, (_, index): Moment => ['server', event, index + 1]);
+  const isEdited = (pattern: RegExp) => made.some(({ setting }) => pattern.test(setting));
+  const runsJoin = reloads.length + count('added', 'removed') > 0 || isEdited(/^(backup|tls|requireTls)\b/);
+  // every model declares roles, and Catalog follows Join
+  const runsCatalog = runsJoin || isEdited(/^(roles|databases|allowFrom)\b/);
+  const after = (hook: Moment[0], runs: boolean): Moment[] => (runs ? [[hook, 'Creation complete']] : []);
   return [
     ['anything', 'Creating'],
     ...each('Destruction complete', count('replaced', 'removed')),
     ...each('Creation complete', count('replaced', 'added')),
+    ...after('Join', runsJoin),
+    ...after('Catalog', runsCatalog),
+    // every feature is a part of the declaration, whose hash is a trigger
+    ['Version', 'Creating'],
   ];
 }
 
