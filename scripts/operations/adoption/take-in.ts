@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { programVersion } from '../../../base/version.mjs';
 import { declarationHash } from '../../../cluster/declaration.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { hookAddress } from '../../../cluster/hooks.js';
+import { hookAddress, type HookName } from '../../../cluster/hooks.js';
 import { nodeName } from '../../../cluster/topology.js';
 import { containersOf, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { identityRecord } from '../../access/identity.js';
@@ -80,7 +80,7 @@ export async function findGap(
   return { repair, ...(identity !== held && { newIdentity: identity }) };
 }
 
-function isDone({ resources }: TerraformPlan, hook: 'guard' | 'join' | 'protect'): boolean {
+function isDone({ resources }: TerraformPlan, hook: HookName): boolean {
   return resources.get(hookAddress(hook))?.action === 'none';
 }
 
@@ -118,7 +118,16 @@ async function isUnfinished(
   plan: TerraformPlan,
   applied: AppliedDeclaration | undefined,
 ): Promise<boolean> {
-  return wasInterrupted(plan, applied) || (isDone(plan, 'join') && (await lacksMember(cluster)));
+  if (wasInterrupted(plan, applied) || lacksCredentials(plan)) return true;
+  return isDone(plan, 'join') && lacksMember(cluster);
+}
+
+/** A killed deploy may have removed their volume, which no declaration tells. Terraform would make it again, empty. */
+function lacksCredentials(plan: TerraformPlan): boolean {
+  const volumes = [...plan.resources.values()].filter(({ address }) =>
+    /^docker_volume\.credentials(-\d)?$/.test(address),
+  );
+  return isDone(plan, 'credentials') && volumes.some(({ action }) => action === 'create');
 }
 
 /** Whether the plan as it is runs Join, has a Roll for each server that it replaces, and leaves no container stopped. */

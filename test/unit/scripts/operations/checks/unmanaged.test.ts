@@ -361,6 +361,18 @@ describe('findGap', () => {
     expect((await findGap(local, plan, having(whole), false)).repair?.taken).toEqual([]);
   });
 
+  it.each(['credentials', 'credentials-2'])('repeats them if volume %s would be made again empty', async (name) => {
+    const gapOf = async (action: ResourceChange['action']) => {
+      const plan = planWith(allBut(), { ...finished, credentials: {} });
+      const address = `docker_volume.${name}`;
+      const volume = { address, action, before: undefined, after: {}, unknown: {}, reason: undefined };
+      const resources = new Map([...plan.resources, [address, volume]]);
+      return findGap(local, { ...plan, resources }, having(whole), false);
+    };
+    expect(await gapOf('none')).toEqual({});
+    expect((await gapOf('create')).repair?.taken).toEqual([]);
+  });
+
   it('leaves a machine that is no member to adopt', async () => {
     world.members = [1, 2];
     expect(await findGap(onHosts, planWith(ofTwoMachines, finished), having(spread), false)).toEqual({
