@@ -1,6 +1,6 @@
 /** Chooses the steps of a walk, as a function of the seed, the aim and the pairs that were tried before. Pure. */
 import { picker, type Picker } from '../../support/lots.js';
-import { featureNames, type Feature } from './features.js';
+import { featureNames, features, type Feature } from './features.js';
 import {
   after,
   isPossible,
@@ -59,14 +59,13 @@ export class Dealer {
   /** Every third step is an edit, unless another is nearer to the aim. */
   next(): Step {
     const pick = picker(`${this.seed} step ${this.#taken}`);
-    const isEdit = ({ operation }: Choice) => operations[operation].edit !== undefined;
-    const rated = this.#choices(pick).map((choice) => {
-      const worth = this.#worth(choice);
-      const isDue = isEdit(choice) === (this.#taken % 3 === 0);
-      return {
-        choice,
-        worth: (isDue || worth >= aimed ? worth : 0) + pick([0, 1, 2, 3, 4, 5, 6, 7]) / (isDue ? 2 : 99),
-      };
+    const isDue = (operation: Operation) => (operations[operation].edit !== undefined) === (this.#taken % 3 === 0);
+    const considered = operationNames.filter((operation) => this.aim.length > 0 || isDue(operation));
+    const prospect = this.#prospect(this.#model);
+    const rated = this.#choices(considered, pick).map((choice) => {
+      const worth = this.#worth(choice, prospect);
+      const chance = pick([0, 1, 2, 3, 4, 5, 6, 7]) / 2;
+      return { choice, worth: isDue(choice.operation) || worth >= aimed ? worth + chance : -Infinity };
     });
     const { choice } = rated.reduce((best, one) => (one.worth > best.worth ? one : best));
     return { ...choice, folder: this.#folder(pick) };
@@ -79,19 +78,19 @@ export class Dealer {
     this.#taken += 1;
   }
 
-  #choices(pick: Picker): Choice[] {
+  #choices(considered: readonly Operation[], pick: Picker): Choice[] {
     const isFirst = this.#taken === 0;
     const wanted = featureNames.filter((feature) => this.aim.includes(feature));
     const aimsAtEdit = operationNames.some((name) => this.aim.includes(name) && operations[name].edit !== undefined);
+    const isNeeded = (one: Feature) => wanted.some((feature) => [feature, features[feature].needs].includes(one));
     const some = (): Feature[] => {
-      if (isFirst && this.aim.length > 0)
-        return featureNames.filter((one) => (wanted.includes(one) ? !aimsAtEdit : pick([true, false, false])));
+      if (isFirst && this.aim.length > 0) return aimsAtEdit ? [] : featureNames.filter(isNeeded);
       if (isFirst) return featureNames.filter(() => pick([true, false]));
       const one = () => pick(wanted.length > 0 && pick([true, false]) ? wanted : featureNames);
       const drawn = Array.from({ length: mostToggles }, one).slice(pick([0, 0, 1, 2, 3]));
       return featureNames.filter((feature) => drawn.includes(feature));
     };
-    const choices = operationNames
+    const choices = considered
       .filter((operation) => (operation === 'first-deploy') === isFirst)
       .flatMap((operation): Choice[] =>
         operations[operation].edit === undefined
@@ -99,7 +98,7 @@ export class Dealer {
           : Array.from({ length: draws }, () => ({ operation, toggles: some() })),
       )
       .filter((choice) => isPossible(this.#model, choice));
-    return choices.length > 0 ? choices : this.#choices(pick);
+    return choices.length > 0 ? choices : this.#choices(considered, pick);
   }
 
   #pairs(choice: Choice): Pair[] {
@@ -112,10 +111,11 @@ export class Dealer {
     ];
   }
 
-  /** Its own new pairs, and a share of those that it brings within reach. */
-  #worth(choice: Choice): number {
+  /** Its own new pairs, and a share of those that it brings within reach. @param prospect before it */
+  #worth(choice: Choice, prospect: number): number {
     const own = this.#pairs(choice).reduce((sum, pair) => sum + this.#weight(pair), 0);
-    return own + (this.#prospect(after(this.#model, choice)) - this.#prospect(this.#model)) / 10;
+    const next = after(this.#model, choice);
+    return next === this.#model ? own : own + (this.#prospect(next) - prospect) / 10;
   }
 
   #prospect(model: Model): number {
@@ -127,10 +127,9 @@ export class Dealer {
 
   #weight(pair: Pair): number {
     if (this.tried.has(pair)) return 0;
-    const [trait = '', operation = ''] = pair.split(' ');
-    if (this.aim.includes(trait) && this.aim.includes(operation)) return aimed;
+    if (this.aim.length > 0 && pair.split(' ').every((word) => this.aim.includes(word))) return aimed;
     if (this.earlier.has(pair)) return 0.1;
-    return operation === 'on' || operation === 'off' ? ofToggle : 1;
+    return pair.endsWith(' on') || pair.endsWith(' off') ? ofToggle : 1;
   }
 
   /** No folder is older than the first deploy. */

@@ -27,7 +27,7 @@ describe('the steps of a walk', () => {
 
   it('come to every operation and every kind of folder, and their text is read back', () => {
     const dealer = new Dealer(1);
-    const steps = deal(dealer, 120);
+    const steps = deal(dealer, 90);
     expect(operationNames.filter((name) => !steps.some(({ operation }) => operation === name))).toEqual([]);
     expect(steps.map(({ folder }) => folder)).toEqual(expect.arrayContaining([0, 1, 'missing']));
     expect([...dealer.tried].filter((pair) => !allPairs.includes(pair))).toEqual([]);
