@@ -97,17 +97,20 @@ function withoutBareVolumes(
 
 /**
  * A deploy starts or removes holders before it stores its declaration. The stored one must agree with the code, because
- * the state may be older than a finished deploy that has declared protection.
+ * the state may be older than a finished deploy that has declared protection. But a roll that was killed may have
+ * removed the server that could tell, and the review then says that protection ends.
  */
 async function hasWrongHolders(
-  { prefix, protectData }: HookCluster,
+  { prefix, protectData, nodes }: HookCluster,
   plan: TerraformPlan,
   applied: AppliedDeclaration | undefined,
   { containers }: ClusterObjects,
   docker: Docker,
 ): Promise<boolean> {
-  if (!isDone(plan, 'protect') || applied?.cluster.protectData !== protectData) return false;
-  if (!containers.some(({ status }) => status === 'running')) return false;
+  const mayBeInRoll = !protectData && containers.length < nodes.length;
+  const isInService = mayBeInRoll || containers.some(({ status }) => status === 'running');
+  const isAgreed = applied === undefined ? mayBeInRoll : isInService && applied.cluster.protectData === protectData;
+  if (!isAgreed || !isDone(plan, 'protect')) return false;
   const isHeld = (await readProtection(prefix, docker)).held.length > 0;
   return isHeld !== protectData;
 }

@@ -326,6 +326,15 @@ describe('findGap', () => {
       expect(await gapOf(resuming)).toEqual({});
     });
 
+    it('repeats it if the killed roll has left no server, whether or not the volumes tell their declaration', async () => {
+      const rest = whole.filter(({ kind }) => kind !== 'container');
+      expect((await gapOf(hooks, local, rest)).repair?.taken).toEqual([]);
+      world.records = undefined;
+      expect((await gapOf(hooks, local, rest)).repair?.taken).toEqual([]);
+      world.held = [];
+      expect(await gapOf(resuming, guarded, rest)).toEqual({});
+    });
+
     it('leaves a stopped cluster alone', async () => {
       const stopped = whole.map((one) => ({ ...one, status: 'exited' }));
       expect(await gapOf(hooks, local, stopped)).toEqual({});
