@@ -110,7 +110,8 @@ function leaderUntruths({ procedure, quorum }: Review, { before, after }: Happen
       : leadershipMoves === 'perhaps' || moved === (leadershipMoves === 'yes');
   // a restarted primary is promoted again, and says so
   const promoted = before.primary !== undefined && before.promotion !== after.promotion;
-  const again = moved || !promoted || /promoted again|comes back|recreated/.test(leadership);
+  const isForeseen = procedure.movesAgain === true || /promoted again|comes back|recreated/.test(leadership);
+  const again = moved || !promoted || isForeseen;
   return who && whether && again ? [] : [`said "${leadership}" (moves: ${leadershipMoves}), was ${happened}`];
 }
 
