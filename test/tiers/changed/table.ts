@@ -104,7 +104,7 @@ export const table: readonly Row[] = [
       'scripts/operations/shared/spread-passwords.ts',
       'scripts/commands/rotate-password.ts',
     ],
-    'extension/server/catalog extension/server/catalog-exceptions extension/server/catalog-extensions extension/server/catalog-jobs extension/server/catalog-packages extension/server/catalog-rights cluster/pooler-logins cluster/roles cluster/role-sessions cluster/team-secrets cluster/steps cluster/hardening hosts/roles',
+    'extension/server/catalog extension/server/catalog-exceptions extension/server/catalog-extensions extension/server/catalog-jobs extension/server/catalog-packages extension/server/catalog-rights cluster/pooler-logins cluster/roles cluster/role-sessions cluster/team-secrets cluster/walk cluster/hardening hosts/roles',
   ),
   feature(
     [
@@ -133,7 +133,7 @@ export const table: readonly Row[] = [
       'scripts/commands/backup*.ts',
       'scripts/commands/restore.ts',
     ],
-    'cluster/backups cluster/disaster cluster/last-wal cluster/lived-in cluster/lost-archive cluster/move-in/and-back cluster/recipients cluster/restore-database cluster/steps faults/backups hosts/move hosts/restore-database',
+    'cluster/backups cluster/disaster cluster/last-wal cluster/lived-in cluster/lost-archive cluster/move-in/and-back cluster/recipients cluster/restore-database cluster/walk faults/backups hosts/move hosts/restore-database',
   ),
   {
     paths: [
