@@ -48,7 +48,7 @@ export function withPreferredPrimary(procedure: Procedure, input: ReviewInput, f
   const names = preferredNames(input);
   const isNeeded = former.length === lastLeaders(input, facts).length;
   const isCertain = isNeeded && input.preferred?.some((id) => !facts.unhealthy.includes(id)) === true;
-  const condition = isNeeded ? 'if it is sound' : 'if it is sound and does not lead by then';
+  const condition = isNeeded ? 'if it is healthy' : 'if it is healthy and does not lead by then';
   const steps = [...procedure.steps, `${names} (preferred): takes over by a switchover, ${condition}`];
   if (facts.first) return { ...procedure, steps, leadership: `${procedure.leadership} ${names} leads in the end.` };
   const { words, longest } = declaredVoters(input.changes, facts).length === 2 ? gaps.switchoverOfTwo : gaps.switchover;
@@ -61,7 +61,7 @@ export function withPreferredPrimary(procedure: Procedure, input: ReviewInput, f
     ...procedure,
     atOnce: Math.max(procedure.atOnce, 1),
     steps,
-    leadership: `${now}Leadership ${way} the preferred primary, ${names}, if that is sound.`,
+    leadership: `${now}Leadership ${way} the preferred primary, ${names}, if that is healthy.`,
     leadershipMoves: isCertain ? 'yes' : isOnly ? 'perhaps' : leadershipMoves,
     ...(!isOnly && { movesAgain: true }),
     writes: longestWait === 0 ? wait : `${writes} ${wait}`,

@@ -145,8 +145,9 @@ describe('the review of preferredPrimary', () => {
     expect(made.cares).toEqual([expect.stringContaining('That ends open sessions')]);
     expect(made.procedure).toMatchObject({
       atOnce: 1,
-      steps: ['pgraft-replica2 (preferred): takes over by a switchover, if it is sound'],
-      leadership: 'pgraft-primary leads. Leadership moves to the preferred primary, pgraft-replica2, if that is sound.',
+      steps: ['pgraft-replica2 (preferred): takes over by a switchover, if it is healthy'],
+      leadership:
+        'pgraft-primary leads. Leadership moves to the preferred primary, pgraft-replica2, if that is healthy.',
     });
   });
 

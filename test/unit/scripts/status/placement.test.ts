@@ -66,7 +66,7 @@ describe('the status of a preferred primary', () => {
     ],
     [
       { state: 'waits', seconds: 100, returns: 1 },
-      'pgraft-replica1 or pgraft-replica2; pgraft-primary leads for another 1m 40s, if pgraft-replica2 stays sound; the wait is longer after 1 recent return',
+      'pgraft-replica1 or pgraft-replica2; pgraft-primary leads for another 1m 40s, if pgraft-replica2 stays healthy; the wait is longer after 1 recent return',
     ],
   ])('tells what the return waits for with %j', (changes, ending) => {
     expect(line(changes)?.slice(-ending.length)).toBe(ending);
