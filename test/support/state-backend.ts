@@ -44,9 +44,21 @@ export async function startBackend(app: OwnApp, enter = (command: Command) => co
     return `new cdktf.HttpBackend(stack, ${JSON.stringify(config)});`;
   };
   const lose = async (name: string) => {
-    const headers = { authorization: `Basic ${btoa(Object.values(deployerLogin).join(':'))}`, connection: 'close' };
-    const { ok, status } = await fetch(`http://127.0.0.1:${port}/${name}`, { method: 'DELETE', headers });
-    if (!ok) throw new Error(`the backend answered ${status} to the deletion of state ${name}`);
+    await requestState('DELETE', `http://127.0.0.1:${port}/${name}`);
   };
   return { code: codeOf('shop'), port, codeOf, lose, stop };
+}
+
+/** With the login that writes. @returns undefined if there is no such state or lock */
+export async function requestState(
+  method: 'GET' | 'POST' | 'DELETE',
+  url: string,
+  body?: string,
+): Promise<string | undefined> {
+  const headers = { authorization: `Basic ${btoa(Object.values(deployerLogin).join(':'))}`, connection: 'close' };
+  const response = await fetch(url, { method, headers, body: body ?? null });
+  const text = await response.text();
+  if (response.ok) return text;
+  if (response.status === 404) return undefined;
+  throw new Error(`the backend answered ${response.status} to ${method} ${url}`);
 }

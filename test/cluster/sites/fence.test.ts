@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { eventually } from '../../support/eventually.js';
+import { pollArchive } from '../../support/poll-archive.js';
 import { docker, run } from '../../support/shell.js';
 import { allNotes, followNotes, writeNote } from './notes.js';
 import { TwoSites } from './two-sites.js';
@@ -27,7 +28,7 @@ afterAll(async () => {
 
 it('the standby cluster shows the last sign of life of an idle source, and is healthy', async () => {
   const status = async () => {
-    await sites.poll([sites.server('west', 'primary')], 'survey');
+    await pollArchive([sites.server('west', 'primary')], 'survey');
     return sites.must('west', 'status');
   };
   await eventually('a sign of life', status, (text) => /last sign of life: .* ago/.test(text), 120_000);
@@ -91,7 +92,7 @@ it('the standby cluster is unhealthy once its source backs up to another place',
   await sites.must('west', 'follow');
   const { backup } = sites.common.east;
   await sites.mustDeploy('east', { backup: { ...backup, s3: { ...sites.store.settings, path: '/elsewhere' } } });
-  await sites.poll([sites.server('west', 'primary')], 'survey');
+  await pollArchive([sites.server('west', 'primary')], 'survey');
   await sites.awaitStatus('west', 'has ended: cluster');
   const { status, output } = await sites.command('west', 'status');
   expect([status, output]).toEqual([1, expect.stringMatching(/Ready to take over: no[^]*backs up to archive \S+ now/)]);

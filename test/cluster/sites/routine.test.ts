@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { ensureImage } from '../../support/image.js';
+import { pollArchive } from '../../support/poll-archive.js';
 import { major } from '../../support/postgres-version.js';
 import { nextStoreKeys } from '../../support/s3-store.js';
 import { docker } from '../../support/shell.js';
@@ -42,7 +43,7 @@ async function expectFollowing(note: string, some?: readonly string[]): Promise<
   const servers = some ?? (await sites.servers('west'));
   await writeNote(sites, 'east', note);
   await sites.archive('east');
-  await sites.poll(servers);
+  await pollArchive(servers);
   const expected = await sites.sql('east', allNotes);
   const answers = async () => Promise.all(servers.map(async (server) => sites.ask(server, allNotes)));
   await eventually(`west to have "${expected}"`, answers, (all) => all.every((one) => one === expected), 90_000);
@@ -156,7 +157,7 @@ it('follows a source that is restored to a time', async () => {
   await docker('volume', 'rm', `${server}-data`);
   sites.declare('east', { ...east, restoreFrom: { to } });
   await sites.app.mustDeploy();
-  await sites.poll([sites.server('west', 'primary')], 'survey');
+  await pollArchive([sites.server('west', 'primary')], 'survey');
   await takeAdvice(/west-primary: .*pgraft-cluster follow/);
   await expectFollowing('corrected');
   expect(await sites.sql('east', allNotes)).toMatch(/ restored corrected$/);
@@ -178,7 +179,7 @@ it('takes over although its replay waits for a reader, and its poolers serve', a
   await sites.sql('east', "delete from notes where text <> 'first'");
   await sites.sql('east', 'vacuum notes');
   await sites.archive('east');
-  await sites.poll([server]);
+  await pollArchive([server]);
   await awaitWait('RecoveryConflictSnapshot');
   await throughPooler('east', "insert into notes (text) values ('east') returning id");
 

@@ -172,12 +172,6 @@ export class TwoSites {
     await docker('exec', await this.app.primary(this.prefix(site)), 'pgbackrest', '--stanza=pgraft', 'check');
   }
 
-  /** Has these servers of a standby cluster read the archive now, and not within 10 s. */
-  async poll(servers: readonly string[], how: 'poll' | 'survey' = 'poll'): Promise<void> {
-    const script = `echo ${how} | pgraft-node follow poll`;
-    await Promise.all(servers.map(async (server) => docker('exec', server, 'sh', '-c', script)));
-  }
-
   /** Waits until every server of `site` gives that answer. */
   async awaitAnswer(site: SiteName, text: string, answer: string): Promise<void> {
     const servers = await this.servers(site);

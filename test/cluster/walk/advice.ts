@@ -1,13 +1,12 @@
 /** Does what the commands advise, as a user without the manual would. */
 import { expect } from 'vitest';
-import { adviceIn } from '../../support/cancelled/advice.js';
+import { rerunAsAdvised } from '../../support/cancelled/advice.js';
 import { eventually } from '../../support/eventually.js';
 import type { Ended } from '../../support/shell.js';
 import type { SiteName } from '../sites/two-sites.js';
-import type { Team, Typing } from './team.js';
+import type { Team } from './team.js';
 
 const deadline = 150_000;
-/** One may remove a lock, and one adopt. */
 const mostRounds = 3;
 /** Within a sentence. Its arguments are flags and servers. */
 const repair =
@@ -34,18 +33,12 @@ export async function repairAsAdvised(team: Team, site = team.model.serving): Pr
 }
 
 /** Runs a deploy, and the commands that it prints if it fails, until it succeeds. */
-export async function deployAsAdvised(team: Team, words: string, how: Typing = {}): Promise<void> {
-  for (let round = 1; ; round += 1) {
-    const { status, output } = await team.type(words, how);
-    if (status === 0) return;
-    const lines = adviceIn(output, how.site ?? team.model.serving);
-    expect(lines.length > 0 && round < mostRounds, `the advice leads nowhere:\n${output.slice(-3_000)}`).toBe(true);
-    for (const line of lines) {
-      const ended = await team.run(line, how);
-      // that only prepares the stack's directory, whatever its verdict
-      if (!line.includes(' plan --state-only')) expect(ended.status, `${line}\n${ended.output}`).toBe(0);
-    }
-  }
+export async function deployAsAdvised(team: Team, words: string): Promise<void> {
+  await rerunAsAdvised(
+    team.model.serving,
+    async () => team.type(words),
+    async (line) => team.run(line),
+  );
 }
 
 /** What precedes the problems names commands too, such as one that verifies the backups. */

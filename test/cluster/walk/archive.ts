@@ -26,10 +26,3 @@ export async function awaitArchived(team: Team): Promise<void> {
   const info = async () => docker('exec', primary, 'pgbackrest', '--stanza=pgraft', 'info');
   await eventually('a backup', info, (text) => text.includes('full backup:'), deadline);
 }
-
-/** Has the standby cluster read the store now, and not within a minute. */
-export async function hurryStandby(team: Team, how: 'poll' | 'survey'): Promise<void> {
-  const script = `echo ${how} | pgraft-node follow poll`;
-  const servers = await team.servers(team.standbySite);
-  await Promise.all(servers.map(async (server) => docker('exec', server, 'sh', '-c', script)));
-}

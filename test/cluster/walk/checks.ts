@@ -1,9 +1,10 @@
 /** What must hold after every step. */
 import { eventually } from '../../support/eventually.js';
 import { expectWhole } from '../../support/lived-in/check.js';
+import { pollArchive } from '../../support/poll-archive.js';
 import { awaitHealth } from './advice.js';
 import type { Application } from './application.js';
-import { awaitArchived, hurryStandby } from './archive.js';
+import { awaitArchived } from './archive.js';
 import { expectInForce } from './in-force.js';
 import type { Changes, Logins } from './logins.js';
 import type { Team } from './team.js';
@@ -26,7 +27,7 @@ export async function expectAllWell(team: Team, application: Application, logins
   await Promise.all([...(await team.servers()).map(hasAll), awaitArchived(team)]);
   await Promise.all([expectInForce(team), expectWhole(team.sqlIn('shop'), { part: 'whole' })]);
   if (team.model.standby === undefined) return;
-  await hurryStandby(team, 'poll');
+  await pollArchive(await team.servers(team.standbySite));
   await Promise.all((await team.servers(team.standbySite)).map(hasAll));
   await awaitHealth(team, team.standbySite);
   await logins.expectReaders();

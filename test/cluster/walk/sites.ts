@@ -2,9 +2,10 @@
 import { expect } from 'vitest';
 import { awaitUnlocked, objectsWith } from '../../support/docker-objects.js';
 import { eventually, wide } from '../../support/eventually.js';
+import { pollArchive } from '../../support/poll-archive.js';
 import { docker } from '../../support/shell.js';
 import { repairAsAdvised } from './advice.js';
-import { awaitArchived, hurryStandby } from './archive.js';
+import { awaitArchived } from './archive.js';
 import { killContainers, loseDisks } from './losses.js';
 import { deployReviewed } from './reviews.js';
 import type { Takes } from './take.js';
@@ -13,7 +14,7 @@ import type { Team } from './team.js';
 /** Brings the standby cluster to the source's new archive, as its status advises. */
 export async function followNewArchive(team: Team): Promise<void> {
   await awaitArchived(team);
-  await hurryStandby(team, 'survey');
+  await pollArchive(await team.servers(team.standbySite), 'survey');
   await repairAsAdvised(team, team.standbySite);
 }
 

@@ -1,7 +1,7 @@
 /** A cluster from its first deploy to its destroy. Each operation is cancelled once, and the next jobs must finish it. */
 import { expect } from 'vitest';
 import { eventually, happensWithin, wide } from '../eventually.js';
-import { adviceIn } from './advice.js';
+import { rerunAsAdvised } from './advice.js';
 import { Client, promisedGap } from './client.js';
 import type { Job } from './job.js';
 import { cancelText, hasCome, type Cancel, type Operation } from './moments.js';
@@ -14,8 +14,6 @@ interface Shape {
 
 /** Three jobs of ten minutes at most, after a deploy that prepares the case. */
 export const caseTimeout = 45 * 60_000;
-/** One removes the lock, and one adopts. */
-const mostRounds = 2;
 const destroyLine = 'exec node_modules/.bin/cdktf destroy --auto-approve';
 const voters = 'select count(*), count(*) filter (where voter) from pgraft_get_nodes()';
 
@@ -123,20 +121,13 @@ export class Life {
   /** Runs the job again, and what it prints if it fails. @param typed gets those commands */
   async #resume(line: string, typed: string[]): Promise<void> {
     const { pipeline } = this;
-    for (let round = 0; ; round += 1) {
-      const { status, output } = await pipeline.job(line);
-      if (status === 0) return;
-      expect(round, 'the job still fails after so many rounds of its commands').toBeLessThan(mostRounds);
-      const commands = adviceIn(output, pipeline.stack);
-      typed.push(...commands);
-      expect(commands, 'the commands that the failed job printed').not.toEqual([]);
-      expect(commands.filter((command) => /(^|\s)docker\s/.test(command))).toEqual([]);
-      for (const command of commands) {
-        // Terraform needs the directory that the command before it has prepared, whatever that one's verdict
-        const ended = await (command.includes(' -chdir=') ? pipeline.step(command) : pipeline.job(command));
-        if (!command.includes(' plan --state-only')) expect(ended.status, `the status of ${command}`).toBe(0);
-      }
-    }
+    const type = async (command: string) => {
+      typed.push(command);
+      expect(command).not.toMatch(/(^|\s)docker\s/);
+      // Terraform needs the directory that the command before it has prepared
+      return command.includes(' -chdir=') ? pipeline.step(command) : pipeline.job(command);
+    };
+    await rerunAsAdvised(pipeline.stack, async () => pipeline.job(line), type);
   }
 
   async #expectCluster({ servers, connections }: Shape): Promise<void> {

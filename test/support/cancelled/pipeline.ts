@@ -1,7 +1,7 @@
 /** An own app whose state is remote and locked, and whose every job has a new folder. It notes what the jobs print. */
 import { expect } from 'vitest';
 import { OwnApp } from '../own-app.js';
-import { deployerLogin, startBackend, type StateBackend } from '../state-backend.js';
+import { requestState, startBackend, type StateBackend } from '../state-backend.js';
 import { Engines } from './engines.js';
 import type { Ground } from './ground.js';
 import { runJob, type Job } from './job.js';
@@ -129,12 +129,7 @@ export class Pipeline {
   }
 
   async #request(method: 'GET' | 'POST' | 'DELETE', path: string, body?: string): Promise<string | undefined> {
-    const authorization = `Basic ${btoa(Object.values(deployerLogin).join(':'))}`;
-    const headers = { authorization, connection: 'close' };
-    const response = await fetch(`${this.states}/${this.stack}${path}`, { method, headers, body: body ?? null });
-    const text = await response.text();
-    expect([200, 404], `${method} of the state`).toContain(response.status);
-    return response.ok ? text : undefined;
+    return requestState(method, `${this.states}/${this.stack}${path}`, body);
   }
 }
 
