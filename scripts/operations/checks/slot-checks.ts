@@ -14,10 +14,13 @@ export interface Answered {
 }
 
 /** Why the server cannot take the declared `maxConsumers`. An unchanged limit never stands in the way of a repair. */
-export function consumersProblem({ slots, origins, running }: ServerFacts, cluster: Declared): string | undefined {
+export function consumersProblem(facts: ServerFacts, cluster: Declared): string | undefined {
+  const { slots, origins, running, files } = facts;
   const declared = maxConsumersIn(cluster.server.environment);
   const room = consumerRoom(declared, 1);
-  const current = running['pgraft.max_consumers']?.setting;
+  const limit = 'pgraft.max_consumers';
+  // a standby cluster runs without pgraft, so only its files have the setting
+  const current = running[limit]?.setting ?? files.findLast(({ name }) => name === limit)?.value;
   if (current === undefined && declared !== undefined) {
     return (
       `runs a version without maxConsumers, and could not follow a primary with maxConsumers = ${declared}; ` +

@@ -5,7 +5,7 @@ import type { ServerFacts } from '../../../../../scripts/access/server-facts.js'
 import { findServerObstacles } from '../../../../../scripts/operations/checks/obstacles.js';
 import { settingChanges } from '../../../../../scripts/plan/causes.js';
 import { failed, fakeDocker, ok } from '../../fakes.js';
-import { declare, deployed, facts, running } from '../server-facts.js';
+import { declare, deployed, entry, facts, running } from '../server-facts.js';
 
 type Slot = ServerFacts['slots'][number];
 
@@ -106,6 +106,11 @@ describe('maxConsumers', () => {
   it('is not declared in the upgrade from a version whose standbys cannot follow', async () => {
     expect(await refusals(60, { running: {} })).toContain('upgrade without that setting');
     expect(await refusals(undefined, { running: {}, slots: slots(20) })).toBe('');
+  });
+
+  it('is declared for a standby cluster, whose servers run without pgraft', async () => {
+    const files = [entry('pgraft.max_consumers', '20', 'postgresql.conf')];
+    expect(await refusals(30, { standby: true, running: {}, files })).toBe('');
   });
 
   it('warns of connections that no longer fit', async () => {
