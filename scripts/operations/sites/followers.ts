@@ -65,7 +65,7 @@ export async function followSource(
   await report.step(`the servers follow archive ${following.archive.name}`, async (progress) =>
     Promise.all(nodes.map(async ({ container }) => awaitFollower(container, { ...tools, progress }))),
   );
-  if (replaces && order.delay === 0) await replayArchive(cluster, tools);
+  if (inherits && order.delay === 0) await replayArchive(cluster, tools);
   if (stored !== undefined) await inheritPasswords(prefix, stored, tools);
 }
 

@@ -33,6 +33,19 @@ describe('a deploy with standbyOf', () => {
     );
   });
 
+  it('has new servers replay the archive before it chooses the passwords', async () => {
+    const sites = beforeFirstDeploy();
+    const { world, west } = sites;
+    const archive = world.archive(sites.archive);
+    await begin(sites, west);
+    // WAL that the restored backup lacks
+    world.before(/west . configure/, () => (archive.end += 1));
+    let replayed = 0;
+    world.before(/west . record passwords/, () => (replayed = Math.min(...west.servers.map(({ wal }) => wal))));
+    await world.hook(west, 'join');
+    expect(replayed).toBe(archive.end);
+  });
+
   it('does nothing to a cluster that accepts writes', async () => {
     const sites = twoSites();
     await expect(begin(sites, sites.east)).resolves.toBe(false);
