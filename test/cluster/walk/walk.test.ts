@@ -81,8 +81,10 @@ async function walk(): Promise<void> {
 }
 
 const title = mutant ? `finds the fault ${String(PGRAFT_TEST_MUTANT)}` : 'has no finding';
+/** A replay takes all its steps, however long they last. */
+const timeout = Math.max(80, 8 * (replayed?.length ?? 0)) * minute;
 
-it(`the walk of seed ${seed} ${title}`, { timeout: 80 * minute }, async () => {
+it(`the walk of seed ${seed} ${title}`, { timeout }, async () => {
   if (mutant === undefined) await walk();
   else await expect(walk()).rejects.toThrow(mutant.finding);
 });
