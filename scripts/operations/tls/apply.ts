@@ -8,7 +8,7 @@ import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { declaredTls, type DeclaredTls } from '../../../cluster/tls.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import { currentArchive, type Archive } from '../../state/archives.js';
-import { dueAt, firstIn, namesMissing, namesOf, newestOf } from '../../../cluster/certificates.js';
+import { dueAt, firstIn, namesMissing, namesOf } from '../../../cluster/certificates.js';
 import { systemClock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -20,7 +20,6 @@ import {
   stages,
   trustedBy,
   writeTls,
-  type Authority,
   type Identity,
   type TlsState,
 } from '../../state/tls-state.js';
@@ -30,8 +29,8 @@ import { answeringObjects, type Docker } from '../../access/docker.js';
 import { copyTls } from '../../access/server-tls.js';
 import type { ClusterView } from '../../access/view.js';
 import { issueCertificate } from './issue.js';
+import { newestAuthority } from './newest-authority.js';
 import { sendToCompanions, sendToServers, type SendTools } from '../shared/send-tls.js';
-import { authoritiesIn } from '../backups/stored-authority.js';
 import { usersIdentity } from './users-certificate.js';
 
 export interface TlsTools extends SendTools {
@@ -238,8 +237,7 @@ async function wantedIdentity(
   if (tls === undefined) return present?.links === 'off' ? undefined : present;
   const users = usersIdentity(tls, present);
   if (users !== undefined) return users;
-  const known = [signerOf(present) ?? [], archive === undefined ? [] : await archived(archive, cluster, docker)].flat();
-  const signer = newestOf(known, ({ authority }) => authority);
+  const signer = await newestAuthority(cluster, { own: signerOf(present), archive }, docker);
   if (present !== undefined && present.authority === signer?.authority && isCurrent(present, tls)) return present;
   return issueCertificate({ prefix: cluster.prefix, names: tls.names, signer });
 }
@@ -248,12 +246,6 @@ function isCurrent({ certificate }: Identity, { names }: DeclaredTls): boolean {
   const leaf = firstIn(certificate);
   const hasTheNames = namesMissing(leaf, names).length === 0 && namesOf(leaf).length === names.length;
   return hasTheNames && Date.now() < dueAt(leaf);
-}
-
-async function archived(archive: Archive, cluster: HookCluster, docker: Docker): Promise<Authority[]> {
-  // imported lazily: it brings the libraries that read times
-  const { askStore } = await import('../backups/restore-data.js');
-  return authoritiesIn(await askStore('list-passwords', archive, cluster, docker));
 }
 
 async function awaitHealth({ look, clock }: TlsTools, progress: (line: string) => void): Promise<void> {

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { dayMs, firstIn, namesMissing } from '../../../../../cluster/certificates.js';
+import { UserError } from '../../../../../scripts/lib/errors.js';
 import { generateSecrets, knownSecrets, removeSecrets, secretsPath } from '../../../../../scripts/state/secrets.js';
 import {
   authorityPath,
@@ -113,6 +114,26 @@ describe('a deploy', () => {
     vi.mocked(askStore).mockResolvedValue([former, newest].flatMap(authorityLines));
     await world.deploy({ tls: true });
     expect(world.state()?.authority).toBe(newest.authority);
+  });
+
+  it('looks for that CA in earlier archives, if TLS was off when the last ones began', async () => {
+    const former = await issued({ names, now: Date.now() - dayMs });
+    const newest = await issued({ names });
+    writeTls('pgraft', { ...former, links: 'off', clients: 'allow' });
+    const archives = ['unread', 'rotated', 'removed', 'open'];
+    writeArchives(
+      'pgraft',
+      archives.map((name) => ({ name, encryption: 'key', closed: name !== 'open' })),
+    );
+    const asked: string[] = [];
+    vi.mocked(askStore).mockImplementation(async (_, { name }) => {
+      asked.push(name);
+      if (name === 'removed') throw new UserError('the store has no such archive');
+      return Promise.resolve(name === 'rotated' ? authorityLines(newest) : ['password']);
+    });
+    await world.deploy({ tls: true });
+    expect(world.state()?.authority).toBe(newest.authority);
+    expect(asked).toEqual(['open', 'removed', 'rotated']);
   });
 
   it('of a standby cluster takes TLS from the companions too, which have it if the cluster has served', async () => {
