@@ -87,7 +87,7 @@ function whyNoPosition({ entryPoint }: NodeView): string {
 function followProblem(facts: FollowFacts): string | undefined {
   const { problem, paused, lag } = facts;
   if (paused !== undefined) {
-    const hold = `its replay is paused; after an interrupted promotion, ${commandName('promote', '--force')} with the same options goes on, and ${commandName('start')} resumes the replay`;
+    const hold = `its replay is paused; that ends within seconds if the source has raised a limit; after an interrupted promotion, ${commandName('promote', '--force')} with the same options goes on, and ${commandName('start')} resumes the replay`;
     return problem === undefined ? hold : `${problem}; ${hold}`;
   }
   if (problem !== undefined) return problem;

@@ -49,7 +49,9 @@ it('a server that has stopped for a fault serves no reads', () => {
 
 it('names a paused replay, and both ways on', () => {
   const { problems } = statusWith({ entryPoint: following({ replayed: '0/3000000', lag: 0, paused: 'yes' }) });
-  expect(problems).toEqual([expect.stringMatching(/its replay is paused; .*promote -- --force.*npm start/)]);
+  expect(problems).toEqual([
+    expect.stringMatching(/its replay is paused; .*raised a limit.*promote -- --force.*npm start/),
+  ]);
 });
 
 const serving = (facts: Partial<FollowFacts>) => following({ replayed: '0/3000000', lag: 0, ...facts });
