@@ -40,19 +40,23 @@ it('a switchover is given up although a login waits behind a process that waits 
   const { cluster, primary } = servers();
   const open = async () => sessionOn(primary);
   const [observer, bulk, snapshot] = await Promise.all([open(), open(), open()]);
-  const waiting = (count: number) =>
-    `(SELECT count(*) = ${count} FROM pg_stat_activity
-      WHERE backend_type = 'client backend' AND wait_event_type = 'LWLock' AND wait_event LIKE 'WAL%')`;
+  const waitsForWal = `EXISTS (SELECT FROM pg_stat_activity
+    WHERE backend_type = 'client backend' AND wait_event_type = 'LWLock' AND wait_event LIKE 'WAL%')`;
   const { outcome, heal } = await holdWal(observer);
   const overflows = bulk.query("SELECT pg_logical_emit_message(false, 'test', repeat('x', 20 << 20))");
-  await becomesTrueIn(observer, waiting(1));
+  await becomesTrueIn(observer, waitsForWal);
   // as every checkpoint does: it keeps XidGenLock meanwhile, for which the login waits with ProcArrayLock
-  const logged = snapshot.query('SELECT pg_log_standby_snapshot()');
-  await becomesTrueIn(observer, waiting(2));
-  const blocked = Promise.allSettled([overflows, logged, open()]);
+  const blocked = Promise.allSettled([overflows, snapshot.query('SELECT pg_log_standby_snapshot()')]);
+  // no query could show that: once the standby's own login waits so, queries stand still too
+  const loginTime = async () => {
+    const start = performance.now();
+    await open();
+    return performance.now() - start;
+  };
+  await eventually('a login that waits', loginTime, (milliseconds) => milliseconds > 250, 2_000, 5);
 
   expect(await outcome).toContain('it did not get the newest WAL in time');
-  expect((await blocked).map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'fulfilled']);
+  expect((await blocked).map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled']);
   await heal();
   expect(await primary.query(write, [], superuser, writesBackWithin)).toHaveLength(1);
   expect(await cluster.primary()).toBe(primary);
