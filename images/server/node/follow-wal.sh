@@ -13,11 +13,10 @@ readonly follow_poll_ms=10000
 readonly hole_seconds=120 # pgBackRest stores several segments at once, in any order
 readonly follow_processes=4
 
-# fetch_forever: runs for as long as PostgreSQL does (run_fetcher).
+# fetch_forever: runs for as long as PostgreSQL does (run_fetcher). Uses the `limits` of run_follower.
 fetch_forever() {
-  local bytes obstacle='' fetched next_poll=0 next_survey=0 poke='' polled='' limits
+  local bytes obstacle='' fetched next_poll=0 next_survey=0 poke='' polled=''
   begin_fetching
-  limits="$(limit_settings)"
   while true; do
     clock
     [[ ! -e "$restore_dir/poke" ]] || read -r poke <"$restore_dir/poke"

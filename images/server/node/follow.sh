@@ -112,7 +112,7 @@ await_new_copy() {
 }
 
 run_follower() {
-  local started
+  local started limits
   lock_data
   ! is_promoting || { unlock_data && return; }
   remove_stale_locks
@@ -126,6 +126,7 @@ run_follower() {
   discard_overrides
   ensure_settings_file
   write_configuration
+  limits="$(limit_settings)" # before the replay can raise one
   clock
   started="$now"
   start_postmaster
