@@ -48,6 +48,16 @@ TEST(the_next_candidacy_begins_again)
 	CHECK_INT(pgraft_candidacy_timeout(&c, TIMEOUT, STOOD + 61 * TIMEOUT), TIMEOUT / 4);
 }
 
+TEST(it_has_failed_only_after_an_election_of_full_length)
+{
+	PgraftCandidacy c = {0};
+
+	CHECK(!pgraft_candidacy_has_failed(&c, TIMEOUT, STOOD + 60 * TIMEOUT));
+	pgraft_candidacy_tick(&c, true, STOOD);
+	CHECK(!pgraft_candidacy_has_failed(&c, TIMEOUT, STOOD + 3 * TIMEOUT - 1));
+	CHECK(pgraft_candidacy_has_failed(&c, TIMEOUT, STOOD + 3 * TIMEOUT));
+}
+
 TEST(only_a_slow_disk_lengthens_an_election)
 {
 	CHECK_INT(pgraft_time_to_elect(TIMEOUT / 4, 20), TIMEOUT / 4);

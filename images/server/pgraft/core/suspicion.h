@@ -119,6 +119,9 @@ extern void pgraft_candidacy_tick(PgraftCandidacy *candidacy, bool campaigning, 
 extern unsigned pgraft_candidacy_timeout(const PgraftCandidacy *candidacy, unsigned election_timeout_ms,
 										 int64_t now_ms);
 
+/* True once it has campaigned for so long that it reaches no majority. */
+extern bool pgraft_candidacy_has_failed(const PgraftCandidacy *candidacy, unsigned time_to_elect_ms, int64_t now_ms);
+
 /* Returns timeout_ms, or more if an election needs that on disks whose syncs take sync_ms. */
 extern unsigned pgraft_time_to_elect(unsigned timeout_ms, unsigned sync_ms);
 

@@ -292,9 +292,19 @@ watch_silence(void)
 	start_probe();
 }
 
+static void
+end_failed_candidacy(void)
+{
+	const unsigned time_ms = pgraft_time_to_elect(pgraft_config->election_timeout_ms, pgraft_mark_file_sync_ms());
+
+	if (pgraft_candidacy_has_failed(&candidacy, time_ms, pgraft_now_ms()))
+		pgraft_raft_return_to_pre_vote();
+}
+
 void
 pgraft_detection_tick(void)
 {
+	end_failed_candidacy();
 	if (pgraft_suspicion_over(&suspicion, pgraft_raft_term(), pgraft_now_ms()))
 		stop_probe();
 	watch_silence();

@@ -393,3 +393,16 @@ pgraft_raft_unfollow(void)
 	raft.follower_state.current_leader.address = NULL;
 	raft.follower_state.current_leader.id = 0;
 }
+
+/*
+ * libraft has one pre-vote in a candidacy, and none after a transfer. A candidate without a majority would raise the term
+ * for ever, and each time restart the timers of the voters that it reaches, so that they elect nobody either.
+ */
+void
+pgraft_raft_return_to_pre_vote(void)
+{
+	if (raft.state != RAFT_CANDIDATE)
+		return;
+	raft.candidate_state.in_pre_vote = true;
+	raft.candidate_state.disrupt_leader = false;
+}

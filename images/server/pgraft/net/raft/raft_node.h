@@ -79,6 +79,9 @@ extern void pgraft_raft_warm_streams(void);
 /* Forgets a leader that is presumed dead. Its next message makes this server follow it again. */
 extern void pgraft_raft_unfollow(void);
 
+/* A candidate raises its term again only after a new pre-vote. */
+extern void pgraft_raft_return_to_pre_vote(void);
+
 /* is_candidate() includes the pre-vote phase; asks_for_votes() does not. */
 extern bool pgraft_raft_asks_for_votes(void);
 extern bool pgraft_raft_is_candidate(void);
