@@ -36,7 +36,9 @@ async function startPooler({ network, names }: FaultCluster) {
   const image = buildImage(companionTag('pooler', projectDirectory), () => [
     companionContext('pooler', projectDirectory),
   ]);
-  const id = await docker('run', '--detach', '--network', network, '--env', 'PGRAFT_POOLER=standby', image);
+  // by its name, the next run removes that of a killed one
+  const place = ['--name', `${network}-pooler`, '--network', network];
+  const id = await docker('run', '--detach', ...place, '--env', 'PGRAFT_POOLER=standby', image);
   onTestFinished(async () => {
     await docker('rm', '--force', '--volumes', id);
   });
