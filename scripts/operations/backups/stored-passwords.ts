@@ -38,9 +38,7 @@ async function storeAll(prefix: string, docker: Docker): Promise<string | undefi
   const { secrets, history } = chosen;
   const passwords = [secrets.application_password, secrets.superuser_password, ...Object.values(history).flat()];
   const { state, silent } = await findTls(prefix, docker, { servers: [server.container] });
-  // without TLS only this folder has a CA, which may have been replaced
-  const authority = state?.links === 'off' ? [] : authorityLines(state);
-  return (await archivePasswords(server.container, [...passwords, ...authority], docker)) ?? silent[0];
+  return (await archivePasswords(server.container, [...passwords, ...authorityLines(state)], docker)) ?? silent[0];
 }
 
 /** @returns why they are not in the archive of server `container`; undefined if they are, or if it makes no backups */

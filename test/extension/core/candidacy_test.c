@@ -48,14 +48,29 @@ TEST(the_next_candidacy_begins_again)
 	CHECK_INT(pgraft_candidacy_timeout(&c, TIMEOUT, STOOD + 61 * TIMEOUT), TIMEOUT / 4);
 }
 
-TEST(it_has_failed_only_after_an_election_of_full_length)
+TEST(a_series_ends_only_after_an_election_of_full_length)
 {
 	PgraftCandidacy c = {0};
 
-	CHECK(!pgraft_candidacy_has_failed(&c, TIMEOUT, STOOD + 60 * TIMEOUT));
+	CHECK(!pgraft_candidacy_ends_series(&c, true, TIMEOUT, STOOD));
 	pgraft_candidacy_tick(&c, true, STOOD);
-	CHECK(!pgraft_candidacy_has_failed(&c, TIMEOUT, STOOD + 3 * TIMEOUT - 1));
-	CHECK(pgraft_candidacy_has_failed(&c, TIMEOUT, STOOD + 3 * TIMEOUT));
+	CHECK(!pgraft_candidacy_ends_series(&c, true, TIMEOUT, STOOD + 3 * TIMEOUT - 1));
+	CHECK(pgraft_candidacy_ends_series(&c, true, TIMEOUT, STOOD + 3 * TIMEOUT));
+}
+
+TEST(only_the_first_series_of_a_candidacy_has_short_elections)
+{
+	PgraftCandidacy c = {0};
+	const int64_t later = STOOD + 3 * TIMEOUT;
+
+	pgraft_candidacy_tick(&c, true, STOOD);
+	pgraft_candidacy_ends_series(&c, true, TIMEOUT, later);
+	pgraft_candidacy_tick(&c, false, later);
+	pgraft_candidacy_tick(&c, true, later);
+	CHECK(!pgraft_candidacy_ends_series(&c, true, TIMEOUT, later));
+	CHECK_INT(pgraft_candidacy_timeout(&c, TIMEOUT, later), TIMEOUT);
+	pgraft_candidacy_ends_series(&c, false, TIMEOUT, later);
+	CHECK_INT(pgraft_candidacy_timeout(&c, TIMEOUT, later), TIMEOUT / 4);
 }
 
 TEST(only_a_slow_disk_lengthens_an_election)

@@ -1,5 +1,5 @@
 /** Elections on disks whose syncs take half of the election timeout. The members run without PostgreSQL. */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { MemberGroup, type Member } from './member-group.js';
 
@@ -42,4 +42,20 @@ describe('three members on slow disks', () => {
     group.signal('KILL', [leader]);
     expect((await leaderAmong(others(leader))).term).toBe(term + 1);
   });
+});
+
+it('a candidate on a fast disk gets the vote of a member on a slow one', async () => {
+  const group = await MemberGroup.create(3, 1_000, [], 30_000);
+  onTestFinished(() => {
+    group.remove();
+  });
+  const [leader, fast, slow] = group.members as [Member, Member, Member];
+  await leader.shows('a lease', ({ lease }) => lease > 0);
+  leader.tell('promote');
+  for (const member of group.members) await member.shows('a promotion', ({ history }) => history.length > 0);
+  group.run(`touch /tmp/slow-syncs-${slow.pid}`);
+  await slow.shows('a slow disk', ({ sync }) => sync >= 500);
+  group.signal('KILL', [leader]);
+  const elected = await fast.shows('another leader', (status) => ![0, leader.id].includes(status.leader));
+  expect(elected.term).toBeGreaterThan(1);
 });

@@ -1,10 +1,11 @@
 /*
  * slow_disk.c
  *	  Overrides uv_queue_work(): if DISK_IS_SLOW is set, libraft's file operations begin and end up to 20 ms late.
- *	  Overrides fdatasync() too, which takes half a second while the file /tmp/slow-syncs exists.
+ *	  Overrides fdatasync() too, which takes half a second while the file /tmp/slow-syncs or /tmp/slow-syncs-<pid> exists.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -45,7 +46,10 @@ finish(uv_work_t *queued, int status)
 int
 fdatasync(int fd)
 {
-	if (access("/tmp/slow-syncs", F_OK) == 0)
+	char own[32];
+
+	snprintf(own, sizeof own, "/tmp/slow-syncs-%d", (int) getpid());
+	if (access("/tmp/slow-syncs", F_OK) == 0 || access(own, F_OK) == 0)
 		usleep(SLOW_SYNC_US);
 	return (int) syscall(SYS_fdatasync, fd);
 }

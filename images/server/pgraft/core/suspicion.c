@@ -11,8 +11,8 @@
 /* A candidate first waits for the election timeout divided by this. */
 #define CANDIDACY_PARTS 4
 
-/* A candidacy of this many timeouts has had the short elections, and one of full length. */
-#define TIMEOUTS_IN_A_CANDIDACY 3
+/* A series of this many timeouts has had the short elections, and one of full length. */
+#define TIMEOUTS_IN_A_SERIES 3
 
 /* A candidate syncs its term and its vote, and then each voter does, which may first be busy with another candidate. */
 #define SYNCS_IN_AN_ELECTION 6
@@ -174,16 +174,20 @@ pgraft_candidacy_tick(PgraftCandidacy *candidacy, bool campaigning, int64_t now_
 unsigned
 pgraft_candidacy_timeout(const PgraftCandidacy *candidacy, unsigned election_timeout_ms, int64_t now_ms)
 {
-	if (candidacy->since_ms == 0 || now_ms - candidacy->since_ms >= (int64_t) election_timeout_ms)
+	if (candidacy->has_failed || candidacy->since_ms == 0 ||
+		now_ms - candidacy->since_ms >= (int64_t) election_timeout_ms)
 		return election_timeout_ms;
 	return election_timeout_ms / CANDIDACY_PARTS;
 }
 
 bool
-pgraft_candidacy_has_failed(const PgraftCandidacy *candidacy, unsigned time_to_elect_ms, int64_t now_ms)
+pgraft_candidacy_ends_series(PgraftCandidacy *candidacy, bool is_candidate, unsigned time_to_elect_ms, int64_t now_ms)
 {
-	return candidacy->since_ms != 0 &&
-		   now_ms - candidacy->since_ms >= (int64_t) TIMEOUTS_IN_A_CANDIDACY * time_to_elect_ms;
+	const bool ends = is_candidate && candidacy->since_ms != 0 &&
+					  now_ms - candidacy->since_ms >= (int64_t) TIMEOUTS_IN_A_SERIES * time_to_elect_ms;
+
+	candidacy->has_failed = is_candidate && (candidacy->has_failed || ends);
+	return ends;
 }
 
 unsigned

@@ -110,6 +110,7 @@ extern PgraftVerdict pgraft_suspicion_raise_by_silence(PgraftSuspicion *s, Pgraf
 typedef struct PgraftCandidacy
 {
 	int64_t since_ms; /* start of the current series of elections; 0: not campaigning */
+	bool has_failed;  /* an earlier series of this candidacy has had the short elections */
 } PgraftCandidacy;
 
 /* campaigning: the server is requesting votes, not pre-votes. */
@@ -119,8 +120,12 @@ extern void pgraft_candidacy_tick(PgraftCandidacy *candidacy, bool campaigning, 
 extern unsigned pgraft_candidacy_timeout(const PgraftCandidacy *candidacy, unsigned election_timeout_ms,
 										 int64_t now_ms);
 
-/* True once it has campaigned for so long that it reaches no majority. */
-extern bool pgraft_candidacy_has_failed(const PgraftCandidacy *candidacy, unsigned time_to_elect_ms, int64_t now_ms);
+/*
+ * True if the series has lasted so long that the candidate needs a new pre-vote.  Its next series then has no short
+ * elections: a voter with a slow disk would still be storing those when that series ends too.
+ */
+extern bool pgraft_candidacy_ends_series(PgraftCandidacy *candidacy, bool is_candidate, unsigned time_to_elect_ms,
+										 int64_t now_ms);
 
 /* Returns timeout_ms, or more if an election needs that on disks whose syncs take sync_ms. */
 extern unsigned pgraft_time_to_elect(unsigned timeout_ms, unsigned sync_ms);

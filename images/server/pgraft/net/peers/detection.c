@@ -293,18 +293,18 @@ watch_silence(void)
 }
 
 static void
-end_failed_candidacy(void)
+end_failed_elections(void)
 {
 	const unsigned time_ms = pgraft_time_to_elect(pgraft_config->election_timeout_ms, pgraft_mark_file_sync_ms());
 
-	if (pgraft_candidacy_has_failed(&candidacy, time_ms, pgraft_now_ms()))
+	if (pgraft_candidacy_ends_series(&candidacy, pgraft_raft_is_candidate(), time_ms, pgraft_now_ms()))
 		pgraft_raft_return_to_pre_vote();
 }
 
 void
 pgraft_detection_tick(void)
 {
-	end_failed_candidacy();
+	end_failed_elections();
 	if (pgraft_suspicion_over(&suspicion, pgraft_raft_term(), pgraft_now_ms()))
 		stop_probe();
 	watch_silence();

@@ -14,7 +14,7 @@ import { sendNewS3Keys } from '../../../../../scripts/operations/backups/new-s3-
 import { storePasswords } from '../../../../../scripts/operations/backups/stored-passwords.js';
 import { authorityLines } from '../../../../../scripts/operations/backups/stored-authority.js';
 import { archiveOf } from '../../../../../scripts/state/archives.js';
-import { serverLines, writeTls } from '../../../../../scripts/state/tls-state.js';
+import { serverLines } from '../../../../../scripts/state/tls-state.js';
 import { FakeVolumes } from '../../fake-volumes.js';
 import { silentReport } from '../../fakes.js';
 import { issued } from '../../../../support/certificates.js';
@@ -93,14 +93,6 @@ function expectRecoverable(): void {
 it("the archive in use gets the servers' CA", async () => {
   await storePasswords(prefix, servers.docker, silentReport());
   expectRecoverable();
-});
-
-it('without TLS it gets no CA of this folder, which may have been replaced', async () => {
-  writeTls(prefix, { ...identity, links: 'require', clients: 'allow' });
-  const { node } = servers;
-  servers.node = (server, words, input) => (words[1] === 'tls' ? { stdout: '' } : node(server, words, input));
-  await storePasswords(prefix, servers.docker, silentReport());
-  expect(passwords.get(inUse())).toEqual(['app', 'present', 'former', '']);
 });
 
 it('a new archive has the former passwords and the CA before its first backup', async () => {
