@@ -7,7 +7,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { declaredTls, type DeclaredTls } from '../../../cluster/tls.js';
 import { clusterTopology } from '../../../cluster/topology.js';
-import { currentArchive, type Archive } from '../../state/archives.js';
+import { currentArchive, readArchives, type Archive } from '../../state/archives.js';
 import { dueAt, firstIn, namesMissing, namesOf } from '../../../cluster/certificates.js';
 import { systemClock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
@@ -29,7 +29,7 @@ import { answeringObjects, type Docker } from '../../access/docker.js';
 import { copyTls } from '../../access/server-tls.js';
 import type { ClusterView } from '../../access/view.js';
 import { issueCertificate } from './issue.js';
-import { newestAuthority } from './newest-authority.js';
+import { newestAuthority, type Archives } from './newest-authority.js';
 import { sendToCompanions, sendToServers, type SendTools } from '../shared/send-tls.js';
 import { usersIdentity } from './users-certificate.js';
 
@@ -61,7 +61,7 @@ const titles = [
 export async function prepareTls(
   cluster: HookCluster,
   restored: Archive | undefined,
-  { docker, report }: Pick<TlsTools, 'docker' | 'report'>,
+  tools: Pick<TlsTools, 'docker' | 'report'>,
 ): Promise<void> {
   const { prefix, tls } = cluster;
   const present = readTls(prefix);
@@ -69,14 +69,11 @@ export async function prepareTls(
     // another CA has to reach the companions first, which applyTls() sees to
     const keepsAuthority = (tls?.certificate === undefined) === (present?.authorityKey !== undefined);
     if (tls === undefined || present === undefined || present.links === 'off' || !keepsAuthority) return;
-    const identity = await wantedIdentity(cluster, { present }, docker);
+    const identity = await wantedIdentity(cluster, { present }, tools);
     if (identity?.authority === present.authority) writeTls(prefix, withIdentity(present, identity));
     return;
   }
-  await sendIdentity(cluster, await wantedIdentity(cluster, { present, archive: restored }, docker), {
-    docker,
-    report,
-  });
+  await sendIdentity(cluster, await wantedIdentity(cluster, { present, archive: restored }, tools), tools);
 }
 
 /**
@@ -93,7 +90,7 @@ export async function sendTlsAtOnce(
   const { state } = await copyTls(prefix, tools.docker);
   // a certificate of the user's is taken from its files, which a command may not have
   const present = source !== undefined && tls !== undefined && tls.certificate === undefined ? undefined : state;
-  const identity = await wantedIdentity(cluster, { present, archive: source }, tools.docker);
+  const identity = await wantedIdentity(cluster, { present, archive: source }, tools);
   // they keep the TLS of the time when the cluster served, and a promotion would find no trace of it
   if (tls === undefined && identity !== undefined) {
     const off = withIdentity(undefined, identity);
@@ -134,8 +131,9 @@ export async function applyTls(cluster: HookCluster, tools: TlsTools): Promise<T
     throw new UserError(`TLS was not changed: ${silent.join('; ')}; see ${commandName('status')}, then deploy again`);
   // without TLS the servers have no CA, and this folder may have one that was replaced since
   const archive = signerOf(present) === undefined || present?.links === 'off' ? currentArchive(prefix) : undefined;
+  const earlier = archive === undefined ? [] : readArchives(prefix).filter(({ name }) => name < archive.name);
   const kept = tools.keepsUsersCertificate === true && tls?.certificate !== undefined ? present : undefined;
-  const identity = kept ?? (await wantedIdentity(cluster, { present, archive }, docker));
+  const identity = kept ?? (await wantedIdentity(cluster, { present, archive, earlier }, tools));
   if (identity === undefined) return undefined;
   const to = declaredStage(tls);
   // servers with hosts never had another stage
@@ -230,14 +228,14 @@ function serversOf({ nodes }: HookCluster): string[] {
  */
 async function wantedIdentity(
   cluster: HookCluster,
-  { present, archive }: { readonly present: TlsState | undefined; readonly archive?: Archive | undefined },
-  docker: Docker,
+  { present, ...archives }: Archives & { readonly present: TlsState | undefined },
+  tools: Pick<TlsTools, 'docker' | 'report'>,
 ): Promise<Identity | undefined> {
   const { tls } = cluster;
   if (tls === undefined) return present?.links === 'off' ? undefined : present;
   const users = usersIdentity(tls, present);
   if (users !== undefined) return users;
-  const signer = await newestAuthority(cluster, { own: signerOf(present), archive }, docker);
+  const signer = await newestAuthority(cluster, signerOf(present), archives, tools);
   if (present !== undefined && present.authority === signer?.authority && isCurrent(present, tls)) return present;
   return issueCertificate({ prefix: cluster.prefix, names: tls.names, signer });
 }

@@ -1,46 +1,49 @@
 /** Finds the cluster's CA when no server has it, and this folder may have one that was replaced since. */
-import { newestOf } from '../../../cluster/certificates.js';
+import { commandName } from '../../../base/commands.mjs';
+import { firstIn, newestOf, validityOf } from '../../../cluster/certificates.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import type { Docker } from '../../access/docker.js';
 import { isRefusal } from '../../lib/errors.js';
-import { readArchives, type Archive } from '../../state/archives.js';
+import { existedAt, type Archive } from '../../state/archives.js';
 import type { Authority } from '../../state/tls-state.js';
 import { authoritiesIn } from '../backups/stored-authority.js';
+import type { Tools } from '../shared/tools.js';
 
-interface Places {
-  readonly own: Authority | undefined;
-  readonly archive: Archive | undefined;
+export interface Archives {
+  /** @default - there is none */
+  readonly archive?: Archive | undefined;
+  /** Oldest first. One that began without TLS has the CA of whichever folder began it, or none. @default - none is read */
+  readonly earlier?: readonly Archive[];
 }
 
-/** @throws UserError when `archive` cannot be read */
+/** @param own that of this folder @throws UserError when `archive` cannot be read */
 export async function newestAuthority(
   cluster: HookCluster,
-  { own, archive }: Places,
-  docker: Docker,
+  own: Authority | undefined,
+  { archive, earlier = [] }: Archives,
+  { docker, report }: Tools,
 ): Promise<Authority | undefined> {
   if (archive === undefined) return own;
-  let stored = await storedIn(archive, cluster, docker);
-  // An archive has no CA if TLS was off for all its time. Without `own`, an earlier one may be of a destroyed cluster.
-  for (const earlier of own === undefined ? [] : archivesBefore(archive, cluster.prefix)) {
-    if (stored.length > 0) break;
-    stored = await storedIn(earlier, cluster, docker).catch((error: unknown) => {
-      // it may have been removed, or its store given up
-      if (isRefusal(error)) return [];
-      throw error;
-    });
-  }
-  return newestOf([own ?? [], stored].flat(), ({ authority }) => authority);
-}
-
-/** The newest first. */
-function archivesBefore({ name }: Archive, prefix: string): Archive[] {
-  const archives = readArchives(prefix);
-  const place = archives.findIndex((one) => one.name === name);
-  return archives.slice(0, Math.max(place, 0)).reverse();
-}
-
-async function storedIn(archive: Archive, cluster: HookCluster, docker: Docker): Promise<Authority[]> {
   // imported lazily: it brings the libraries that read times
   const { askStore } = await import('../backups/restore-data.js');
-  return authoritiesIn(await askStore('list-passwords', archive, cluster, docker));
+  const newestWith = async (known: Authority | undefined, one: Archive) => {
+    const stored = authoritiesIn(await askStore('list-passwords', one, cluster, docker));
+    return newestOf([known ?? [], stored].flat(), ({ authority }) => authority);
+  };
+  let [newest, last] = [await newestWith(own, archive), archive];
+  for (const one of earlier.toReversed()) {
+    // Without any CA, an earlier one may be of a destroyed cluster. What ended before a CA was made has no newer one.
+    if (newest === undefined || existedAt(last.name, new Date(validityOf(firstIn(newest.authority)).from))) break;
+    last = one;
+    try {
+      newest = await newestWith(newest, one);
+    } catch (error) {
+      // it may have been removed, or its store given up
+      if (!isRefusal(error)) throw error;
+      report.note(
+        `warning: archive ${one.name} may have a newer CA, and cannot be read: ${error.message}. ` +
+          `If you replaced the CA while it was in use, run ${commandName('rotate-tls', '--new-ca')}`,
+      );
+    }
+  }
+  return newest;
 }

@@ -116,24 +116,28 @@ describe('a deploy', () => {
     expect(world.state()?.authority).toBe(newest.authority);
   });
 
-  it('looks for that CA in earlier archives, if TLS was off when the last ones began', async () => {
-    const former = await issued({ names, now: Date.now() - dayMs });
-    const newest = await issued({ names });
+  it('looks for that CA in earlier archives too, since such a folder may have begun the last one', async () => {
+    const ago = (days: number) => Date.now() - days * dayMs;
+    const [former, newest] = [await issued({ names, now: ago(50) }), await issued({ names, now: ago(25) })];
+    const [unread, rotated, removed, open] = [40, 30, 20, 10].map(
+      (days) => `pgraft-${new Date(ago(days)).toISOString().slice(0, 10).replaceAll('-', '')}-000000`,
+    ) as [string, string, string, string];
     writeTls('pgraft', { ...former, links: 'off', clients: 'allow' });
-    const archives = ['unread', 'rotated', 'removed', 'open'];
     writeArchives(
       'pgraft',
-      archives.map((name) => ({ name, encryption: 'key', closed: name !== 'open' })),
+      [unread, rotated, removed, open].map((name) => ({ name, encryption: 'key' })),
     );
     const asked: string[] = [];
     vi.mocked(askStore).mockImplementation(async (_, { name }) => {
       asked.push(name);
-      if (name === 'removed') throw new UserError('the store has no such archive');
-      return Promise.resolve(name === 'rotated' ? authorityLines(newest) : ['password']);
+      if (name === removed) throw new UserError('the store has no such archive');
+      return Promise.resolve(authorityLines(name === rotated ? newest : former));
     });
+    const note = vi.spyOn(world.tools.report, 'note');
     await world.deploy({ tls: true });
     expect(world.state()?.authority).toBe(newest.authority);
-    expect(asked).toEqual(['open', 'removed', 'rotated']);
+    expect(asked).toEqual([open, removed, rotated]);
+    expect(note).toHaveBeenCalledWith(expect.stringContaining(`archive ${removed} may have a newer CA`));
   });
 
   it('of a standby cluster takes TLS from the companions too, which have it if the cluster has served', async () => {
