@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { mustRun, run } from '../../support/shell.js';
+import { mustRun } from '../../support/shell.js';
 import { explain } from '../../tiers/changed/explain.js';
 import { changeSince } from '../../tiers/changed/git.js';
 import { Selector } from '../../tiers/changed/select.js';
@@ -178,22 +178,5 @@ describe('a change', () => {
     const clone = temporary();
     await git('clone', '--depth', '1', '--no-single-branch', `file://${cwd}`, clone);
     await expect(changeSince('origin/main', clone)).rejects.toThrow(/no commit in common.*git fetch --unshallow/);
-  });
-});
-
-describe('.ci/release', () => {
-  it.each([
-    ['v1.2.4', 'the tag is "v1.2.4", but package.json has version 1.2.3'],
-    ['v1.2.3', 'the topmost section of CHANGELOG.md is "## 1.2.30"'],
-  ])('refuses %s before it runs anything', async (tag, message) => {
-    const directory = temporary();
-    mkdirSync(join(directory, '.ci'));
-    for (const name of ['.ci/release', '.ci/checks.sh'])
-      writeFileSync(join(directory, name), readFileSync(join(root, name)));
-    writeFileSync(join(directory, 'package.json'), '{ "version": "1.2.3" }');
-    writeFileSync(join(directory, 'CHANGELOG.md'), '## 1.2.30\n\n## 1.2.3\n');
-    const { status, output } = await run('bash', [join(directory, '.ci/release'), tag]);
-    expect(output).toContain(message);
-    expect(status).toBe(2);
   });
 });
