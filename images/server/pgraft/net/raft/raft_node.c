@@ -396,7 +396,7 @@ pgraft_raft_unfollow(void)
 
 /*
  * libraft has one pre-vote in a candidacy, and none after a transfer. A candidate without a majority would raise the term
- * for ever, and each time restart the timers of the voters that it reaches, so that they elect nobody either.
+ * for ever, and each time restart the timers of the voters that it reaches, so that they cannot elect a leader.
  */
 void
 pgraft_raft_return_to_pre_vote(void)
