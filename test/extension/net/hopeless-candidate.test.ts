@@ -13,9 +13,7 @@ it('stops raising the term, which would keep the voters that it reaches from ele
     group.remove();
   });
   const [leader, candidate, away] = [group.member(1), group.member(2), group.members.slice(2)];
-  await leader.shows('a lease', ({ lease }) => lease > 0);
-  leader.tell('promote');
-  for (const member of group.members) await member.shows('a promotion', ({ history }) => history.length > 0);
+  await group.promote(leader);
 
   const { term: before } = await leader.status();
   group.signal('STOP', away);

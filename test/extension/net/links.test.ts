@@ -11,16 +11,10 @@ const allStreams = 8;
 
 let group: MemberGroup;
 
-async function promote(leader: Member, members: readonly Member[]): Promise<void> {
-  await leader.shows('a lease', ({ lease }) => lease > 0);
-  leader.tell('promote');
-  for (const member of members) await member.shows('a promotion', ({ history }) => history.length > 0);
-}
-
 describe('three members that turn on TLS', () => {
   shareServers(async ({ own }) => {
     group = own(await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=accept'], wide));
-    await promote(group.member(1), group.members);
+    await group.promote(group.member(1));
   });
 
   const step = async (member: Member, links: string) => {
@@ -90,7 +84,7 @@ describe('members with TLS whose ids begin at 2', () => {
   });
 
   it('form a group of themselves, which the lowest id leads', async () => {
-    await promote(group.member(2), [group.member(2), group.member(3)]);
+    await group.promote(group.member(2), [group.member(2), group.member(3)]);
     const { peers, leader, term } = await group.member(3).status();
     expect({ ids: peers.map(({ id }) => id), leader, term }).toEqual({ ids: [2, 3], leader: 2, term: 1 });
   });

@@ -165,6 +165,13 @@ export class MemberGroup {
     return member;
   }
 
+  /** Resolves once these members know of the leader's promotion. */
+  async promote(leader: Member, members: readonly Member[] = this.members): Promise<void> {
+    await leader.shows('a lease', ({ lease }) => lease > 0);
+    leader.tell('promote');
+    for (const member of members) await member.shows('a promotion', ({ history }) => history.length > 0);
+  }
+
   /** Signals the members simultaneously. */
   signal(name: 'STOP' | 'CONT' | 'KILL', members: readonly Member[]): void {
     docker(['exec', this.container, 'kill', `-${name}`, ...members.map(({ pid }) => pid)]);

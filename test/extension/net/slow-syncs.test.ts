@@ -50,9 +50,7 @@ it('a candidate on a fast disk gets the vote of a member on a slow one', async (
     group.remove();
   });
   const [leader, fast, slow] = group.members as [Member, Member, Member];
-  await leader.shows('a lease', ({ lease }) => lease > 0);
-  leader.tell('promote');
-  for (const member of group.members) await member.shows('a promotion', ({ history }) => history.length > 0);
+  await group.promote(leader);
   group.run(`touch /tmp/slow-syncs-${slow.pid}`);
   await slow.shows('a slow disk', ({ sync }) => sync >= 500);
   group.signal('KILL', [leader]);
