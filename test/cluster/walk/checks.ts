@@ -27,8 +27,9 @@ export async function expectAllWell(team: Team, application: Application, logins
   await Promise.all([...(await team.servers()).map(hasAll), awaitArchived(team)]);
   await Promise.all([expectInForce(team), expectWhole(team.sqlIn('shop'), { part: 'whole' })]);
   if (team.model.standby === undefined) return;
-  await pollArchive(await team.servers(team.standbySite));
-  await Promise.all((await team.servers(team.standbySite)).map(hasAll));
+  const followers = await team.servers(team.standbySite);
+  await pollArchive(followers);
+  await Promise.all(followers.map(hasAll));
   await awaitHealth(team, team.standbySite);
   await logins.expectReaders();
 }
