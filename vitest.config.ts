@@ -25,6 +25,7 @@ const forClusters = Math.min(cores, 3);
 const alone = matching([
   'cluster/lifecycle',
   'cluster/sites',
+  'cluster/walk',
   ...inside('hosts', 'company dead-machines move operate rig zones'),
   ...byDepth({ small: [], full: ['hosts/lifecycle'] }),
   ...inside('faults', 'new-voter operations running-cluster slow-replay stalls'),
@@ -49,7 +50,6 @@ const longest = matching([
   'cluster/journey',
   ...inside('cluster', 'changes shared-cluster examples pooler upgrade-damaged upgrade upgrade-declared page'),
   ...inside('faults', 'verification losses'),
-  'cluster/walk',
   'cluster/start',
   ...inside('hosts', 'operate move lifecycle'),
   ...inside('cluster', 'pooler-logins review identity'),
