@@ -37,27 +37,26 @@ async function holdWal(observer: pg.Client) {
 }
 
 it('a switchover is given up although a login waits behind a process that waits for WAL', async () => {
-  const { cluster, primary } = servers();
+  const { cluster, primary, other } = servers();
   const open = async () => sessionOn(primary);
   const [observer, bulk, snapshot] = await Promise.all([open(), open(), open()]);
-  const waitsForWal = `EXISTS (SELECT FROM pg_stat_activity
-    WHERE backend_type = 'client backend' AND wait_event_type = 'LWLock' AND wait_event LIKE 'WAL%')`;
+  const waiting = (count: number) =>
+    `(SELECT count(*) = ${count} FROM pg_stat_activity
+      WHERE backend_type = 'client backend' AND wait_event_type = 'LWLock' AND wait_event LIKE 'WAL%')`;
+  // it would log in again for its stream, and that login would hold up the observer's queries too
+  const idle = stopProcess(other, 'startup process or checkpointer');
+  await idle.inject();
   const { outcome, heal } = await holdWal(observer);
   const overflows = bulk.query("SELECT pg_logical_emit_message(false, 'test', repeat('x', 20 << 20))");
-  await becomesTrueIn(observer, waitsForWal);
+  await becomesTrueIn(observer, waiting(1));
   // as every checkpoint does: it keeps XidGenLock meanwhile, for which the login waits with ProcArrayLock
-  const blocked = Promise.allSettled([overflows, snapshot.query('SELECT pg_log_standby_snapshot()')]);
-  // no query could show that: once the standby's own login waits so, queries stand still too
-  const loginTime = async () => {
-    const start = performance.now();
-    await open();
-    return performance.now() - start;
-  };
-  await eventually('a login that waits', loginTime, (milliseconds) => milliseconds > 250, 2_000, 5);
+  const logged = snapshot.query('SELECT pg_log_standby_snapshot()');
+  await becomesTrueIn(observer, waiting(2));
+  const blocked = Promise.allSettled([overflows, logged, open()]);
 
   expect(await outcome).toContain('it did not get the newest WAL in time');
-  expect((await blocked).map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled']);
-  await heal();
+  expect((await blocked).map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'fulfilled']);
+  await Promise.all([heal(), idle.heal()]);
   expect(await primary.query(write, [], superuser, writesBackWithin)).toHaveLength(1);
   expect(await cluster.primary()).toBe(primary);
 });
