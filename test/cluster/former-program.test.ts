@@ -125,7 +125,7 @@ it('is neither reviewed, changed nor destroyed while DOCKER_HOST names another e
   app.env['DOCKER_HOST'] = usual;
   declare();
   await app.mustDeploy();
-}, 300_000);
+});
 
 it('does not replace its network because the construct or the other network is renamed', async () => {
   declare({ clusterId: 'orders' });
@@ -145,7 +145,7 @@ it('keeps its session address when the other cluster is removed, and follows the
   declare({ networkId: 'own', hasAudit: false });
   await app.mustDeploy();
   expect([await pooler(), await networkId()]).toEqual([before, network]);
-}, 300_000);
+});
 
 it('does not give up the address that its network has since 7b03924', async () => {
   declare({ hasAudit: false });
@@ -160,4 +160,4 @@ it('is changed and destroyed through the implicit provider if the only one has a
   expect(await networkId()).toBe(network);
   const { status, output } = await app.destroy();
   expect(status, output).toBe(0);
-}, 300_000);
+});

@@ -11,7 +11,8 @@ describe('a cluster with poolers', () => {
 
   beforeAll(async () => {
     project = await ClusterProject.open({ nodes: 3, pooler: true });
-    await project.mustStart();
+    // it may build the pooler's image
+    await project.mustStart({}, { deadline: 480_000 });
   });
   showLogsOfFailed(() => project);
   afterAll(async () => {

@@ -71,7 +71,8 @@ async function send(name: string, program: string, input: string): Promise<void>
 
 beforeAll(async () => {
   project = await ClusterProject.open(context);
-  await project.mustStart();
+  // it may build the companions' images
+  await project.mustStart({}, { deadline: 480_000 });
   plainUrls = await urls();
   await ask(plainUrls[0] ?? '', 'create table written (client int)');
   containers = await running();
