@@ -15,9 +15,7 @@ describe('a leader with one of its two followers dead, over TLS', () => {
 
   beforeAll(async () => {
     group = await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=require']);
-    await group.member(1).shows('a lease', ({ lease }) => lease > 0, 15_000);
-    group.member(1).tell('promote');
-    for (const member of group.members) await member.shows('a promotion', ({ history }) => history.length > 0);
+    await group.promote(group.member(1), { leaseWithin: 15_000 });
     group.member(1).tell('retire');
   });
   afterAll(() => {

@@ -19,9 +19,7 @@ describe('three members, of which one leads', () => {
 
   beforeAll(async () => {
     group = await MemberGroup.create(3, electionTimeout);
-    await group.member(1).shows('a lease', ({ lease }) => lease > 0, 3 * electionTimeout);
-    group.member(1).tell('promote');
-    for (const member of group.members) await member.shows('a promotion', ({ history }) => history.length > 0);
+    await group.promote(group.member(1), { leaseWithin: 3 * electionTimeout });
   });
   afterAll(() => {
     group.remove();

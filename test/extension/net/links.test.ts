@@ -84,7 +84,7 @@ describe('members with TLS whose ids begin at 2', () => {
   });
 
   it('form a group of themselves, which the lowest id leads', async () => {
-    await group.promote(group.member(2), [group.member(2), group.member(3)]);
+    await group.promote(group.member(2), { members: [group.member(2), group.member(3)] });
     const { peers, leader, term } = await group.member(3).status();
     expect({ ids: peers.map(({ id }) => id), leader, term }).toEqual({ ids: [2, 3], leader: 2, term: 1 });
   });

@@ -166,8 +166,8 @@ export class MemberGroup {
   }
 
   /** Resolves once these members know of the leader's promotion. */
-  async promote(leader: Member, members: readonly Member[] = this.members): Promise<void> {
-    await leader.shows('a lease', ({ lease }) => lease > 0);
+  async promote(leader: Member, { members = this.members, leaseWithin = this.patience } = {}): Promise<void> {
+    await leader.shows('a lease', ({ lease }) => lease > 0, leaseWithin);
     leader.tell('promote');
     for (const member of members) await member.shows('a promotion', ({ history }) => history.length > 0);
   }

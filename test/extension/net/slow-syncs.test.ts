@@ -8,9 +8,7 @@ describe('three members on slow disks', () => {
 
   beforeAll(async () => {
     group = await MemberGroup.create(3);
-    await group.member(1).shows('a lease', ({ lease }) => lease > 0, 15_000);
-    group.member(1).tell('promote');
-    for (const member of group.members) await member.shows('a promotion', ({ history }) => history.length > 0);
+    await group.promote(group.member(1), { leaseWithin: 15_000 });
     group.run('touch /tmp/slow-syncs');
     for (const member of group.members) await member.shows('a slow disk', ({ sync }) => sync >= 500, 15_000);
   });
