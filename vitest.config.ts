@@ -23,9 +23,7 @@ const forClusters = Math.min(cores, 3);
 
 /** These hold the product to a time, or need both cores: each has the machine to itself. */
 const alone = matching([
-  'cluster/lifecycle',
-  'cluster/sites',
-  'cluster/walk',
+  ...inside('cluster', 'changes lifecycle sites walk'),
   ...inside('hosts', 'company dead-machines move operate rig zones'),
   ...byDepth({ small: [], full: ['hosts/lifecycle'] }),
   ...inside('faults', 'new-voter operations running-cluster slow-replay stalls'),
@@ -48,7 +46,7 @@ const longest = matching([
   ...inside('extension', 'schedules node/rejoin server/three-servers server/rules server/held-up node/refusal'),
   ...inside('extension', 'fuzz server/switchover server/guards restore/damage'),
   'cluster/journey',
-  ...inside('cluster', 'changes shared-cluster examples pooler upgrade-damaged upgrade upgrade-declared page'),
+  ...inside('cluster', 'shared-cluster examples pooler upgrade-damaged upgrade upgrade-declared page'),
   ...inside('faults', 'verification losses'),
   'cluster/start',
   ...inside('hosts', 'operate move lifecycle'),

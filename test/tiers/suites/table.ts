@@ -49,11 +49,11 @@ export const suites: readonly Suite[] = [
   {
     name: 'pipeline',
     tests: [
-      ...inside('cluster', 'adopt changes dead-runner first-steps identity interruption marker protection-own-app'),
-      ...inside('cluster', 'cancelled/lost-state review tuned-list walk'),
+      ...inside('cluster', 'adopt cancelled/lost-state dead-runner first-steps interruption marker protection-own-app'),
       'hosts/from-ci',
     ],
   },
+  { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
   {
     name: 'releases',
     tests: [
