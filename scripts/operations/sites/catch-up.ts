@@ -9,6 +9,7 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { WalPosition } from './demotion.js';
 import { endBlockingReaders } from './end-readers.js';
 import { runStep } from './node-steps.js';
+import { pollSource } from './poll-source.js';
 
 /** Milliseconds without progress. */
 const deadline = 120_000;
@@ -28,7 +29,10 @@ export async function askFollower(
   how: 'status' | 'poll' | 'survey',
   docker: Docker,
 ): Promise<FollowFacts> {
-  const facts = readFollowFacts(await runStep(container, ['follow', how === 'status' ? how : 'poll'], docker, how));
+  const facts =
+    how === 'status'
+      ? readFollowFacts(await runStep(container, ['follow', how], docker))
+      : await pollSource(container, how, docker);
   if (facts === undefined) throw new UserError(`${container} follows no archive; run ${commandName('start')}`);
   if (facts.fault !== undefined) throw new FaultyFollowerError(`${container} cannot be promoted: ${facts.fault}`);
   return facts;
@@ -55,7 +59,11 @@ export async function catchUp(container: string, goal: Goal, docker: Docker): Pr
     const facts = await askFollower(container, polls ? 'poll' : 'status', docker);
     if (polls || isDue) polled = systemClock.now();
     const { replayed: lsn, timeline = 0, problem, behind, lag } = facts;
-    if (lsn === undefined) return notYet(`${container} does not serve reads`);
+    if (lsn === undefined) {
+      // it comes back with its former listing, by which it may not be behind
+      polled = -Infinity;
+      return notYet(`${container} does not serve reads`);
+    }
     const isStuck = problem !== undefined && isDue && lsn === before;
     if (isDue) before = lsn;
     const isThere =

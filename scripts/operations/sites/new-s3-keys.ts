@@ -13,6 +13,7 @@ import { listArchive } from '../backups/restore-data.js';
 import type { RecordedStandby } from './find-standby.js';
 import { sendSource } from './followers.js';
 import { runStep } from './node-steps.js';
+import { pollSource } from './poll-source.js';
 
 /** It writes nothing to the store, and can be repeated. Call it under the cluster's lock. @throws UserError */
 export async function sendFollowersS3Keys({ cluster, site }: RecordedStandby, live: Live, report: Report) {
@@ -55,7 +56,7 @@ async function delayOf(container: string, docker: Docker): Promise<number> {
 
 /** The trial has used one machine, and a store may admit keys only from some. */
 async function expectReading(container: string, docker: Docker): Promise<void> {
-  const { code, problem = '' } = readFollowFacts(await runStep(container, ['follow', 'poll'], docker, 'poll')) ?? {};
+  const { code, problem = '' } = (await pollSource(container, 'poll', docker)) ?? {};
   if (code === 'store-unread')
     throw new UserError(`${container} has the new keys, but ${problem}; fix that, or run this with the former keys`);
 }

@@ -163,7 +163,10 @@ function node(world: FakeWorld, server: FakeServer, words: readonly string[], in
       if (step === 'set') return change(() => setSource(world, server, input));
       // the fetcher would never confirm it
       if (step === 'poll' && input === '') world.breaches.push('a poll has no input');
-      if (step === 'poll') replay(world, server);
+      if (step === 'poll' && !server.isRestarting) {
+        delete followerOf(server).restart;
+        replay(world, server);
+      }
       return read(() => followLines(world, server));
     case 'try-backups':
       return world.read(server, `${what} ${/^repo1-s3-key=(.*)$/m.exec(input)?.[1] ?? ''}`, () => '');
@@ -189,6 +192,7 @@ function stateOf(world: FakeWorld, server: FakeServer): string {
     formation: group === undefined ? 'none' : 'consumed',
     phase: server.serves ? 'running' : 'waiting',
     system_identifier: system ?? '',
+    ...(follower?.restart?.isCrash === true && { reason: 'crashing' }),
     ...(site !== false && { site }),
     ...(server.fencedBy !== undefined && { fenced_by: server.fencedBy }),
   });
@@ -222,8 +226,8 @@ function replay(world: FakeWorld, server: FakeServer, limit = Infinity): void {
 }
 
 function followLines(world: FakeWorld, server: FakeServer): string {
-  const { source, archive, delay, copy, fault, problem, notes, isPaused } = followerOf(server);
-  const behind = server.wal < world.archive(archive).end ? 'yes' : undefined;
+  const { source, archive, delay, copy, fault, problem, notes, isPaused, restart } = followerOf(server);
+  const behind = restart === undefined && server.wal < world.archive(archive).end ? 'yes' : undefined;
   const serving = { replayed: lsnOf(server.wal), lag: 0, behind, problem, paused: isPaused ? 'yes' : undefined };
   return Object.entries({
     source,

@@ -9,6 +9,7 @@ import type { ServerFacts } from '../../../scripts/access/server-facts.js';
 import { type RecordKind } from '../../../scripts/access/server-records.js';
 import type { SqlRow } from '../../../scripts/access/sql.js';
 import { recordFile } from '../../../scripts/access/image/paths.js';
+import { systemClock } from '../../../scripts/lib/clock.js';
 import { lsnOf } from '../../../scripts/lib/lsn.js';
 
 export type Context = Readonly<Record<string, unknown>>;
@@ -40,6 +41,8 @@ interface Follower {
   notes?: { readonly ended?: string; readonly silence?: number };
   fault?: string;
   promotion?: 'ended' | 'seeded';
+  /** Its PostgreSQL is down until that time of systemClock. It keeps its former listing of the archive until a later poll. */
+  restart?: { readonly until: number; readonly isCrash?: boolean };
 }
 
 export class FakeServer {
@@ -91,7 +94,11 @@ export class FakeServer {
   get serves(): boolean {
     const { isDemoted, upgrade, follower } = this;
     const isHeld = isDemoted || upgrade?.isStopped === true || (follower?.promotion ?? follower?.fault) !== undefined;
-    return this.condition === 'running' && this.system !== undefined && !isHeld;
+    return this.condition === 'running' && this.system !== undefined && !isHeld && !this.isRestarting;
+  }
+
+  get isRestarting(): boolean {
+    return systemClock.now() < (this.follower?.restart?.until ?? 0);
   }
 
   get archive(): string | undefined {

@@ -17,7 +17,7 @@ import { verifyStandby } from '../../../../../scripts/verify/verify-standby.js';
 import type { FakeSite } from '../../fake-site.js';
 import { backup as store } from '../../fake-world.js';
 import { followingView } from '../../status/following-view.js';
-import { recordOf, twoSites, type TwoSites } from './two-sites.js';
+import { recordOf, restartFollowers, twoSites, type TwoSites } from './two-sites.js';
 
 /** Runs the command's module for west, as the launcher does. */
 async function type({ world, west }: TwoSites, { command, run }: typeof verify, ...args: string[]) {
@@ -163,6 +163,15 @@ describe('backup --new-s3-keys', () => {
   it('fails if one server cannot read the store with them', async () => {
     const sites = twoSites();
     sites.world.before(/west 2 follow poll/, () => (follower(sites.west, 2).problem = 'the archive cannot be read'));
+    await expect(sendKeys(sites)).rejects.toThrow('west-replica1 has the new keys, but the archive cannot be read');
+  });
+
+  it('fails so too if that server restarts meanwhile', async () => {
+    const sites = twoSites();
+    sites.world.before(/west 2 follow poll/, () => {
+      follower(sites.west, 2).problem = 'the archive cannot be read';
+      restartFollowers([sites.west.server(2)], 2_000);
+    });
     await expect(sendKeys(sites)).rejects.toThrow('west-replica1 has the new keys, but the archive cannot be read');
   });
 });

@@ -1,8 +1,9 @@
 /** Cluster east, its standby cluster west, and the commands that move between them. */
 import { siteRecord, type Site } from '../../../../../scripts/access/site.js';
+import { systemClock } from '../../../../../scripts/lib/clock.js';
 import { follow, type FollowRequest } from '../../../../../scripts/operations/cutover/follow.js';
 import { promote, undoPromotion, type PromoteRequest } from '../../../../../scripts/operations/cutover/promote.js';
-import type { Context, FakeSite } from '../../fake-site.js';
+import type { Context, FakeServer, FakeSite } from '../../fake-site.js';
 import { backup, FakeWorld, type Point } from '../../fake-world.js';
 
 const place = { hidden: [] };
@@ -55,6 +56,11 @@ export const afterAcceptance: [string, Point][] = [
 /** What a majority of its volumes has. */
 export function recordOf(site: FakeSite): Site {
   return site.durable(siteRecord) ?? {};
+}
+
+/** Has their PostgreSQL be down for `duration` milliseconds from now. */
+export function restartFollowers(servers: readonly FakeServer[], duration: number, { isCrash = false } = {}): void {
+  for (const { follower } of servers) if (follower) follower.restart = { until: systemClock.now() + duration, isCrash };
 }
 
 /** The changes that take a server out of service, or give up or promote its data. */
