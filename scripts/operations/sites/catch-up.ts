@@ -58,7 +58,9 @@ export async function catchUp(container: string, goal: Goal, docker: Docker): Pr
     const polls = polled === -Infinity || (isDue && end !== undefined);
     const facts = await askFollower(container, polls ? 'poll' : 'status', docker);
     if (polls || isDue) polled = systemClock.now();
-    const { replayed: lsn, timeline = 0, problem, behind, lag } = facts;
+    const { replayed: lsn, timeline = 0, problem, behind, lag, paused } = facts;
+    // a pause for a raised limit ends with a restart, and neither is the end of the archive
+    if (lsn === undefined || paused !== undefined) before = undefined;
     if (lsn === undefined) {
       // it comes back with its former listing, by which it may not be behind
       polled = -Infinity;

@@ -40,7 +40,7 @@ export async function sendFollowersS3Keys({ cluster, site }: RecordedStandby, li
   await writeSite(prefix, docker, { ...site, following });
   await report.step('the servers get the S3 keys', async () => {
     await Promise.all(servers.map(async ({ container, delay }) => sendSource(container, { following, delay }, docker)));
-    await Promise.all(containers.map(async (container) => expectReading(container, docker)));
+    await Promise.all(containers.map(async (container) => expectReading(container, docker, report)));
   });
 }
 
@@ -55,8 +55,12 @@ async function delayOf(container: string, docker: Docker): Promise<number> {
 }
 
 /** The trial has used one machine, and a store may admit keys only from some. */
-async function expectReading(container: string, docker: Docker): Promise<void> {
-  const { code, problem = '' } = (await pollSource(container, 'poll', docker)) ?? {};
+async function expectReading(container: string, docker: Docker, report: Report): Promise<void> {
+  const { code, problem = '', replayed } = (await pollSource(container, 'poll', docker)) ?? {};
   if (code === 'store-unread')
     throw new UserError(`${container} has the new keys, but ${problem}; fix that, or run this with the former keys`);
+  if (replayed === undefined)
+    report.note(
+      `warning: ${container} has the new keys, but serves no reads, so it has not tried them; see ${commandName('status')}`,
+    );
 }

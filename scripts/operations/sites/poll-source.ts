@@ -2,7 +2,7 @@
 import type { Docker } from '../../access/docker.js';
 import { readFollowFacts, type FollowFacts } from '../../access/follow-facts.js';
 import { askState } from '../../access/node-state.js';
-import { systemClock } from '../../lib/clock.js';
+import { debounce, systemClock } from '../../lib/clock.js';
 import { runStep } from './node-steps.js';
 
 /** Milliseconds. A promotion that can do without the server is held up for so long. */
@@ -21,11 +21,12 @@ export async function pollSource(
   how: 'poll' | 'survey',
   docker: Docker,
 ): Promise<FollowFacts | undefined> {
-  const until = systemClock.now() + restartPatience;
+  // counts from the first answer, which waits for the shutdown
+  const isOverdue = debounce(restartPatience, systemClock);
   for (;;) {
     const facts = readFollowFacts(await runStep(container, ['follow', 'poll'], docker, how));
     const mayRestart = facts?.copy !== undefined && facts.replayed === undefined && facts.fault === undefined;
-    if (!mayRestart || systemClock.now() >= until || (await staysDown(container, docker))) return facts;
+    if (!mayRestart || isOverdue(mayRestart) || (await staysDown(container, docker))) return facts;
     await systemClock.sleep(pause);
   }
 }

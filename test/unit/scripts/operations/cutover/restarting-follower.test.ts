@@ -44,3 +44,34 @@ it.each([
   expect(systemClock.now()).toBeLessThanOrEqual(limit);
   expect(world.changesLike(grave)).toEqual([]);
 });
+
+it('a long shutdown leaves the start its time', async () => {
+  const { world, west, promote } = twoSites({ nodes: 1 });
+  world.before(/follow poll/, () => {
+    // the played clock moves at once
+    void systemClock.sleep(45_000);
+    restartFollowers(west.servers, 2_000);
+  });
+  await promote({ force: true });
+  expect(west.primary?.id).toBe(1);
+});
+
+it('--allow-partial does not take the pause for a raised limit for the end of the archive', async () => {
+  const { world, west, archive, promote } = twoSites({ nodes: 1 });
+  const end = world.archive(archive).end + 0x1000000;
+  const change = (facts: object) => Object.assign(west.server(1).follower ?? {}, facts);
+  const restartAt = (time: number) => {
+    world.before(/follow (poll|status)/, () => {
+      change({ isPaused: systemClock.now() < time });
+      if (systemClock.now() < time) restartAt(time);
+      else restartFollowers(west.servers, 2_000);
+    });
+  };
+  change({ problem: 'its source has begun archive east-20261201-000000' });
+  world.before(/follow set/, () => {
+    world.before(/follow poll/, () => (world.archive(archive).end = end));
+    restartAt(systemClock.now() + 10_000);
+  });
+  await promote({ force: true, allowPartial: true });
+  expect(west.begunAt).toBe(end);
+});

@@ -166,6 +166,17 @@ describe('backup --new-s3-keys', () => {
     await expect(sendKeys(sites)).rejects.toThrow('west-replica1 has the new keys, but the archive cannot be read');
   });
 
+  it('names a server that could not try them', async () => {
+    const sites = twoSites();
+    restartFollowers([sites.west.server(2)], Infinity, { isCrash: true });
+    const written = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+    const { status, output } = await sendKeys(sites);
+    expect([output, ...written.mock.calls.map(([text]) => text)].join('\n')).toContain(
+      'warning: west-replica1 has the new keys, but serves no reads',
+    );
+    expect(status).toBe(0);
+  });
+
   it('fails so too if that server restarts meanwhile', async () => {
     const sites = twoSites();
     sites.world.before(/west 2 follow poll/, () => {
