@@ -135,7 +135,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   sites: { long: [...inside('cluster/sites', 'delayed every-command failovers interrupted'), 'hosts/promotion'] },
   'site-faults': { long: inside('cluster/sites', 'changed-source second-faults undo') },
   'last-copy': { long: ['cluster/sites/last-copy'] },
-  'site-routine': { long: ['cluster/sites/routine'] },
+  'site-routine': { long: inside('cluster/sites', 'restarts routine') },
   fences: { long: ['cluster/sites/fence', 'hosts/fence'] },
   'site-moves': { long: ['cluster/sites/move'] },
   company: { long: ['hosts/company'] },

@@ -52,7 +52,7 @@ watch_follower() {
   local recovers
   recovers="$(try_local_query 'SELECT pg_is_in_recovery()')"
   [[ "$recovers" != f ]] || stop_follower
-  [[ "$(limit_settings)" != "$limits" && "$(try_local_query 'SELECT pg_is_wal_replay_paused()')" == t ]] || return 0
+  is_limit_raised "$limits" && [[ "$(try_local_query 'SELECT pg_is_wal_replay_paused()')" == t ]] || return 0
   note "its source has raised a limit: PostgreSQL starts again"
   stop_follower
 }

@@ -62,6 +62,15 @@ limit_settings() {
   done
 }
 
+# is_limit_raised <limit_settings of the last start>: whether the data requires more now.
+is_limit_raised() {
+  local name asked
+  while read -r name _ asked; do
+    [[ "$1" =~ "$name = '"([0-9]+) ]] && ((BASH_REMATCH[1] >= ${asked//[^0-9]/})) || return 0
+  done < <(limit_settings)
+  return 1
+}
+
 # replication_slots: prints max_replication_slots. PostgreSQL does not start with fewer than it has slots on disk, or
 # replication origins in its last checkpoint. Data that requires more senders was written with as many slots.
 replication_slots() {

@@ -65,7 +65,7 @@ export const suites: readonly Suite[] = [
     ],
   },
   { name: 'sites', tests: inside('cluster/sites', 'every-command failovers interrupted last-copy move') },
-  { name: 'site-routine', tests: inside('cluster/sites', 'fence routine') },
+  { name: 'site-routine', tests: inside('cluster/sites', 'fence restarts routine') },
   { name: 'lived-in', tests: ['cluster/lived-in', 'extension/node/earlier-libraries'] },
   {
     name: 'postgres-18',

@@ -63,3 +63,16 @@ describe("a standby cluster's server", () => {
     expect(node.read(name(1, 5))).toHaveLength(segmentBytes);
   });
 });
+
+it.each([
+  ['', 100, false],
+  ['', 101, true],
+  ["max_connections = '120'", 90, false],
+  ["max_connections = '120'", 110, false],
+  ["max_connections = '120'", 120, false],
+  ["max_connections = '120'", 1000, true],
+  ["max_wal_senders = '120'", 110, true],
+])('after a start with "%s", WAL for %i connections needs a restart: %s', (started, required, isRaised) => {
+  node.program('pg_controldata', `echo 'max_connections setting: ${required}'`);
+  expect(node.call('is_limit_raised "$1"', [started])).toMatchObject({ status: isRaised ? 0 : 1, stderr: '' });
+});
