@@ -77,6 +77,7 @@ it('promote --unfence takes the fence back, and a new fence stops the running so
 it('the fenced site becomes a standby cluster only by --allow-dangerous', async () => {
   await sites.mustDeploy('east', sites.standby('east'));
   expect((await sites.command('east', 'follow')).status).toBe(3);
+  await sites.archive('west');
   await sites.must('east', 'follow', '--allow-dangerous');
   expect(await sites.ask(east, allNotes)).toBe('first west');
 });
