@@ -19,6 +19,10 @@ const replayDeadline = 60_000;
 const pollInterval = 2_000;
 /** Milliseconds for which a replay may stand still before it is asked whether it waits for readers. */
 const readersPatience = 250;
+/** Milliseconds for which a replay may stand still before an obstacle counts as the cause, and not a long record. */
+const obstaclePatience = 20_000;
+/** The same without a known obstacle: the store may be slow. It has an end, since a newer archive hides any obstacle. */
+const stallPatience = 90_000;
 
 /** It serves no reads until it is restored again. */
 export class FaultyFollowerError extends UserError {}
@@ -41,7 +45,7 @@ export async function askFollower(
 interface Goal {
   /** @default - what the archive has when this begins */
   readonly end?: WalPosition;
-  /** A problem with the archive ends the wait. @default - it is an error */
+  /** A problem with the archive ends the wait once the replay stands still. @default - it is an error */
   readonly allowPartial?: boolean;
   readonly progress?: (line: string) => void;
 }
@@ -50,7 +54,7 @@ interface Goal {
 export async function catchUp(container: string, goal: Goal, docker: Docker): Promise<WalPosition> {
   const { end, allowPartial = false, progress } = goal;
   let polled = -Infinity;
-  let before: string | undefined;
+  let before: { readonly lsn: string; readonly since: number } | undefined;
   let stand = { lsn: '', since: 0 };
   const probe = async () => {
     const isDue = systemClock.now() - polled >= pollInterval;
@@ -58,7 +62,7 @@ export async function catchUp(container: string, goal: Goal, docker: Docker): Pr
     const polls = polled === -Infinity || (isDue && end !== undefined);
     const facts = await askFollower(container, polls ? 'poll' : 'status', docker);
     if (polls || isDue) polled = systemClock.now();
-    const { replayed: lsn, timeline = 0, problem, behind, lag, paused } = facts;
+    const { replayed: lsn, timeline = 0, problem, code, behind, lag, paused } = facts;
     // a pause for a raised limit ends with a restart, and neither is the end of the archive
     if (lsn === undefined || paused !== undefined) before = undefined;
     if (lsn === undefined) {
@@ -66,18 +70,22 @@ export async function catchUp(container: string, goal: Goal, docker: Docker): Pr
       polled = -Infinity;
       return notYet(`${container} does not serve reads`);
     }
-    const isStuck = problem !== undefined && isDue && lsn === before;
-    if (isDue) before = lsn;
+    const isStuck = problem !== undefined && isDue && lsn === before?.lsn;
+    if (isDue && lsn !== before?.lsn) before = { lsn, since: systemClock.now() };
+    const hasListed = behind === undefined && lag !== undefined;
+    const patience = code === undefined ? stallPatience : obstaclePatience;
+    const isOverdue = before !== undefined && systemClock.now() - before.since >= patience;
     const isThere =
       end === undefined
-        ? behind === undefined && lag !== undefined && problem === undefined
+        ? hasListed && problem === undefined
         : timeline === end.timeline && positionOf(lsn) >= positionOf(end.lsn);
-    if (isThere || (isStuck && allowPartial)) return found({ timeline, lsn });
+    if (isThere || (allowPartial && isStuck && (hasListed || isOverdue))) return found({ timeline, lsn });
     const isHeld = lsn === stand.lsn && systemClock.now() - stand.since >= readersPatience;
     if (isHeld) await endBlockingReaders(container, docker);
     if (isHeld || lsn !== stand.lsn) stand = { lsn, since: systemClock.now() };
     const seen = `${container} has replayed up to ${lsn}${problem === undefined ? '' : `: ${problem}`}`;
-    return notYet(seen, { moving: lsn, hindrances: isStuck ? [{ key: lsn, cause: seen, patience: 20_000 }] : [] });
+    const hindrances = isStuck && !allowPartial ? [{ key: lsn, cause: seen, patience: obstaclePatience }] : [];
+    return notYet(seen, { moving: lsn, hindrances });
   };
   const wait = { deadline, every: 20, longestPause: 200, fix: `see ${commandName('status')}`, clock: systemClock };
   return waitUntil(`${container} to replay the archive`, probe, { ...wait, ...(progress && { progress }) });

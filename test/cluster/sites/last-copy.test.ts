@@ -1,11 +1,14 @@
 /** The source loses its data and begins empty, so its standby cluster has the last copy. The tests follow each other. */
 import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withLive } from '../../../scripts/access/open.js';
 import { askSystemIdentifier, linkSystems } from '../../../scripts/operations/upgrade/link-systems.js';
 import { archiveList } from '../../../scripts/state/archives.js';
+import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/shell.js';
+import { lastPoll, stopProcess } from './follower.js';
 import { allNotes, createNotes, followNotes, writeNote } from './notes.js';
 import { TwoSites, type SiteName } from './two-sites.js';
 
@@ -93,6 +96,8 @@ describe('without recipients, and with the folder of the source lost,', () => {
 });
 
 describe('with recipients, and a folder that links the archives,', () => {
+  let resumeReplay: () => Promise<void>;
+
   beforeAll(async () => {
     sites = await TwoSites.open({ nodes: 1 });
     await followNotes(sites);
@@ -104,13 +109,23 @@ describe('with recipients, and a folder that links the archives,', () => {
   it('follow takes a new archive of the same database, and stops at that of an empty one', async () => {
     await sites.must('east', 'backup', '--new-archive');
     await sites.must('west', 'follow');
+    resumeReplay = await stopProcess(sites, 'west', 'startup');
+    await writeNote(sites, 'east', 'last');
+    await sites.archive('east');
     await beginEastEmpty();
     expect(await refusalOfFollow()).toContain('promote --force --allow-partial');
   });
 
-  it('the promotion that it advises has the data', async () => {
-    await sites.must('west', 'promote', '--force', '--allow-partial');
-    expect(await sites.sql('west', allNotes)).toBe('first');
+  it('the promotion that it advises has the data, although the replay stands still for 10 s', async () => {
+    const former = await lastPoll(sites, 'west');
+    const endStall = async () => {
+      const isNew = (request: string) => request !== former && request.startsWith('poll');
+      await eventually("the promotion's poll", async () => lastPoll(sites, 'west'), isNew, 90_000);
+      await setTimeout(10_000);
+      await resumeReplay();
+    };
+    await Promise.all([sites.must('west', 'promote', '--force', '--allow-partial'), endStall()]);
+    expect(await sites.sql('west', allNotes)).toBe('first last');
   });
 
   it('a destroy from another checkout leaves the keys of both followed archives', async () => {

@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { pollArchive } from '../../support/poll-archive.js';
-import { docker, run } from '../../support/shell.js';
+import { docker } from '../../support/shell.js';
+import { lastPoll, stopProcess } from './follower.js';
 import { allNotes, followNotes, writeNote } from './notes.js';
 import { TwoSites } from './two-sites.js';
 
@@ -36,18 +37,16 @@ it('a paused replay stays paused after the source has lowered a limit', async ()
 
 it('a forced promotion that meets the restart for a raised limit has the commits after it', async () => {
   await sites.awaitAnswer('west', allNotes, 'first lowered');
-  const checkpointer = await sites.ask(west, "select pid from pg_stat_activity where backend_type = 'checkpointer'");
-  const signal = async (name: string) => docker('exec', west, 'bash', '-c', `kill -${name} ${String(checkpointer)}`);
   // the shutdown waits for it
-  await signal('STOP');
+  const resumeCheckpointer = await stopProcess(sites, 'west', 'checkpointer');
   await archiveLimit(130, 'raised');
   await docker('kill', sites.server('east', 'primary'));
   const answer = async () => sites.ask(west, 'select 1');
   await eventually('the shutdown to begin', answer, (one) => one === undefined, 90_000);
   const endShutdown = async () => {
-    const request = async () => (await run('docker', ['exec', west, 'cat', '/var/run/postgresql/follow/poke'])).stdout;
+    const request = async () => lastPoll(sites, 'west');
     await eventually("the promotion's poll", request, (text) => text.startsWith('survey'), 90_000);
-    await signal('CONT');
+    await resumeCheckpointer();
   };
   await Promise.all([sites.must('west', 'promote', '--force'), endShutdown()]);
   expect(await sites.sql('west', allNotes)).toBe('first lowered raised');
