@@ -87,7 +87,14 @@ export async function catchUp(container: string, goal: Goal, docker: Docker): Pr
     const hindrances = isStuck && !allowPartial ? [{ key: lsn, cause: seen, patience: obstaclePatience }] : [];
     return notYet(seen, { moving: lsn, hindrances });
   };
-  const wait = { deadline, every: 20, longestPause: 200, fix: `see ${commandName('status')}`, clock: systemClock };
+  const wait = {
+    // a standstill counts only from the first answer, which a store that hangs holds up
+    deadline: allowPartial ? deadline + stallPatience : deadline,
+    every: 20,
+    longestPause: 200,
+    fix: `see ${commandName('status')}`,
+    clock: systemClock,
+  };
   return waitUntil(`${container} to replay the archive`, probe, { ...wait, ...(progress && { progress }) });
 }
 

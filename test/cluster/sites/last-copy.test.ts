@@ -1,7 +1,7 @@
 /** The source loses its data and begins empty, so its standby cluster has the last copy. The tests follow each other. */
 import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withLive } from '../../../scripts/access/open.js';
 import { askSystemIdentifier, linkSystems } from '../../../scripts/operations/upgrade/link-systems.js';
@@ -116,12 +116,12 @@ describe('with recipients, and a folder that links the archives,', () => {
     expect(await refusalOfFollow()).toContain('promote --force --allow-partial');
   });
 
-  it('the promotion that it advises has the data, although the replay stands still for 10 s', async () => {
+  it('the promotion that it advises has the data, although the replay stands still for 15 s', async () => {
     const former = await lastPoll(sites, 'west');
     const endStall = async () => {
       const isNew = (request: string) => request !== former && request.startsWith('poll');
       await eventually("the promotion's poll", async () => lastPoll(sites, 'west'), isNew, 90_000);
-      await setTimeout(10_000);
+      await sleep(15_000);
       await resumeReplay();
     };
     await Promise.all([sites.must('west', 'promote', '--force', '--allow-partial'), endStall()]);

@@ -34,3 +34,16 @@ it('a server that has replayed all listed WAL does not hold it up', async () => 
   await promote(request);
   expect(systemClock.now()).toBeLessThan(10_000);
 });
+
+it('a slow first poll does not use up the time for the standstill', async () => {
+  const { world, west, archive, promote } = twoSites({ nodes: 1 });
+  const server = Object.assign(west.server(1), { isStuck: true });
+  Object.assign(server.follower ?? {}, { problem: newerArchive });
+  world.archive(archive).end += 0x1000000;
+  world.before(/follow set/, () => {
+    // the played clock moves at once
+    world.before(/follow poll/, () => void systemClock.sleep(60_000));
+  });
+  await promote(request);
+  expect(west.primary?.id).toBe(1);
+});
