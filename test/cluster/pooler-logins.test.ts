@@ -11,8 +11,7 @@ describe('a cluster with poolers', () => {
 
   beforeAll(async () => {
     project = await ClusterProject.open({ nodes: 3, pooler: true });
-    // it may build the pooler's image
-    await project.mustStart({}, { deadline: 480_000 });
+    await project.mustStart();
   });
   showLogsOfFailed(() => project);
   afterAll(async () => {

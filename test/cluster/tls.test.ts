@@ -71,8 +71,7 @@ async function send(name: string, program: string, input: string): Promise<void>
 
 beforeAll(async () => {
   project = await ClusterProject.open(context);
-  // it may build the companions' images
-  await project.mustStart({}, { deadline: 480_000 });
+  await project.mustStart();
   plainUrls = await urls();
   await ask(plainUrls[0] ?? '', 'create table written (client int)');
   containers = await running();

@@ -1,12 +1,10 @@
 /** Killed jobs of a cluster on test hosts, as in test/cluster/cancelled. A kill also ends the job's SSH connections. */
 import { afterAll, beforeAll, it } from 'vitest';
-import { companionContext, companionTag } from '../../cluster/image-tag.js';
-import { projectDirectory } from '../../scripts/lib/paths.js';
 import type { Ground } from '../support/cancelled/ground.js';
 import { caseTimeout, Life } from '../support/cancelled/life.js';
 import { cancelText, drawCancel, type Cancel } from '../support/cancelled/moments.js';
 import { Pipeline } from '../support/cancelled/pipeline.js';
-import { buildImage, ensureImage } from '../support/image.js';
+import { ensureCompanionImage, ensureImage } from '../support/image.js';
 import { encrypted } from '../support/primary-connection.js';
 import { seed } from '../support/seed.js';
 import { hostsSetting } from './operator.js';
@@ -31,11 +29,8 @@ async function hostsGround(): Promise<Ground> {
 
 beforeAll(async () => {
   rig = await openRig(3 + added);
-  const pooler = buildImage(companionTag('pooler', projectDirectory), () => [
-    companionContext('pooler', projectDirectory),
-  ]);
   // in place of a build there, which needs the internet
-  await rig.host(1).load(ensureImage(), pooler);
+  await rig.host(1).load(ensureImage(), ensureCompanionImage('pooler'));
   pipeline = await Pipeline.open(hostsGround);
   life = new Life(pipeline, { added, lowers: false });
 });

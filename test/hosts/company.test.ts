@@ -9,13 +9,13 @@ import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { companionContext, companionTag, imageTag } from '../../cluster/image-tag.js';
+import { companionTag, imageTag } from '../../cluster/image-tag.js';
 import { projectDirectory } from '../../scripts/lib/paths.js';
 import type { TargetGroup } from '../../scripts/status/prometheus-targets.js';
 import { companyCertificate } from '../support/certificates.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
-import { buildImage, ensureImage } from '../support/image.js';
+import { ensureCompanionImage, ensureImage } from '../support/image.js';
 import { addressFormat, run } from '../support/shell.js';
 import { askAsApplication, installPools, PooledApplication } from './applications/pooled.js';
 import { closePorts } from './guide.js';
@@ -87,10 +87,7 @@ beforeAll(async () => {
   rig.configureSsh(`Host * !${bastion.address}`, `ProxyJump deploy@${bastion.address}`);
   rig.setNames({ ...Object.fromEntries(members.map((host) => [nameOf(host.id), host])), [clusterName]: rig.host(2) });
   await admit();
-  const companions = (['pooler', 'exporter'] as const).map((name) =>
-    buildImage(companionTag(name, projectDirectory), () => [companionContext(name, projectDirectory)]),
-  );
-  await rig.host(1).load(ensureImage(), ...companions);
+  await rig.host(1).load(ensureImage(), ensureCompanionImage('pooler'), ensureCompanionImage('exporter'));
   const mock = [
     process.execPath,
     '--import',

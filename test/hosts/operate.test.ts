@@ -3,12 +3,10 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { companionContext, companionTag } from '../../cluster/image-tag.js';
 import { statePath } from '../../cluster/state-path.js';
-import { projectDirectory } from '../../scripts/lib/paths.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
-import { buildImage, ensureImage } from '../support/image.js';
+import { ensureCompanionImage, ensureImage } from '../support/image.js';
 import { storeKeys } from '../support/s3-store.js';
 import { mustRun } from '../support/shell.js';
 import { Application, eventuallyAsk, psql, withParameters } from './application.js';
@@ -69,11 +67,8 @@ beforeAll(async () => {
   rig = await openRig(4);
   members = rig.hosts.slice(0, 3);
   await closePorts(rig.hosts, { 5432: ports.postgresPort, 7001: ports.raftPort, 8008: ports.healthPort });
-  const companions = (['pooler', 'exporter'] as const).map((name) =>
-    buildImage(companionTag(name, projectDirectory), () => [companionContext(name, projectDirectory)]),
-  );
   // in place of a build there, which needs the internet
-  await rig.host(1).load(ensureImage(), ...companions);
+  await rig.host(1).load(ensureImage(), ensureCompanionImage('pooler'), ensureCompanionImage('exporter'));
   const services = { backup: await openStore(rig), pooler: true, exporter: { port: exporterPort }, protectData: true };
   settings = { ...ports, ...services, hosts: hostsSetting(members) };
   const withoutDocker = { env: { ...storeKeys, DOCKER_HOST: `unix://${join(rig.directory, 'no-engine')}` } };

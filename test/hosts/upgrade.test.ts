@@ -1,8 +1,7 @@
 /** A cluster with hosts and poolers of the last release, whose state lacks the machines' newer hooks. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { companionContext, companionTag } from '../../cluster/image-tag.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
-import { buildImage, buildImageOf } from '../support/image.js';
+import { buildImageOf, ensureCompanionImage } from '../support/image.js';
 import { Application, eventuallyAsk } from './application.js';
 import { commandDeadline, hostsSetting, Operator } from './operator.js';
 import { openRig, type Rig } from './rig.js';
@@ -24,7 +23,7 @@ const printUrls = async () =>
 function buildImages(): void {
   const { directory } = operator.project;
   buildImageOf(directory);
-  buildImage(companionTag('pooler', directory), () => [companionContext('pooler', directory)]);
+  ensureCompanionImage('pooler', directory);
 }
 
 beforeAll(async () => {

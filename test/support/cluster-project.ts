@@ -16,7 +16,7 @@ import { ensureBuilt } from '../../setup/dist.mjs';
 import { ensureEmbedded } from '../../setup/embedded.mjs';
 import { readEnvFile, updateEnvFile } from '../../base/env-file.mjs';
 import { logsOf, objectsWith, removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
-import { ensureImage } from './image.js';
+import { ensureCompanionImage, ensureImage } from './image.js';
 import { inheritedVariables } from './inherited-variables.js';
 import { releasePorts, takeAll } from './ports.js';
 import { major } from './postgres-version.js';
@@ -66,7 +66,7 @@ export class ClusterProject {
   ) {}
 
   /**
-   * A project without a cluster yet, its image built. Whatever a killed test run left behind is removed first.
+   * A project without a cluster yet, its images built. Whatever a killed test run left behind is removed first.
    *
    * @param suffix of the prefix, for a second project of one process
    */
@@ -74,6 +74,7 @@ export class ClusterProject {
     await removeAbandonedObjects();
     // a build takes minutes, the commands of a test do not
     ensureImage();
+    for (const companion of ['pooler', 'exporter'] as const) if (context[companion]) ensureCompanionImage(companion);
     for (const target of ['cli', 'app'] as const) await ensureBuilt(target);
     const prefix = `pgtest-${process.pid}${suffix}`;
     const ports = await takeClusterPorts();

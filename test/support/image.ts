@@ -7,11 +7,14 @@ import { contentHash } from '../../cluster/content-hash.js';
 import {
   buildArgumentsOf,
   buildOptionsOf,
+  companionContext,
+  companionTag,
   forkyImage,
   imageContext,
   imageTag,
   latestImage,
   usesForky,
+  type Companion,
   type ImageSettings,
 } from '../../cluster/image-tag.js';
 import { defaultVersion } from '../../cluster/postgres-version.js';
@@ -44,6 +47,11 @@ export function ensureImage(): string {
 /** As ensureImage(), for other settings. */
 export function ensureImageFor(settings: ImageSettings): string {
   return buildImage(imageTag(root, settings), () => [...buildOptions(settings), imageContext(root)]);
+}
+
+/** As ensureImage(), for the pooler or the exporter. */
+export function ensureCompanionImage(companion: Companion, sources = root): string {
+  return buildImage(companionTag(companion, sources), () => [companionContext(companion, sources)]);
 }
 
 /** Those of `docker build` for the servers' Dockerfile. Builds the base image with PostgreSQL 18 if they name it. */

@@ -1,15 +1,11 @@
 /** Prints the text of a release. It builds the images unless they are there; tests that follow find them by their tags. */
-import { companionContext, companionTag } from '../../cluster/image-tag.js';
 import { main } from '../../scripts/lib/command.js';
-import { projectDirectory } from '../../scripts/lib/paths.js';
-import { buildImage, ensureImage } from '../support/image.js';
+import { ensureCompanionImage, ensureImage } from '../support/image.js';
 import { docker } from '../support/shell.js';
 
 await main(async () => {
   const server = ensureImage();
-  const pooler = buildImage(companionTag('pooler', projectDirectory), () => [
-    companionContext('pooler', projectDirectory),
-  ]);
+  const pooler = ensureCompanionImage('pooler');
   console.log(`CHANGELOG.md in the tarball says what has changed, and what you must do to upgrade.
 
 This release was tested with these packages of Debian. Your images are built from those of the day of your deploy.

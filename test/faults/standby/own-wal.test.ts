@@ -1,12 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { companionContext, companionTag } from '../../../cluster/image-tag.js';
-import { projectDirectory } from '../../../scripts/lib/paths.js';
 import { lineReport } from '../../../scripts/lib/report.js';
 import { problemsOf } from '../../../scripts/status/health.js';
 import { loadOf } from '../../../scripts/verify/load.js';
 import { verifyCluster } from '../../../scripts/verify/verify-cluster.js';
 import { eventually } from '../../support/eventually.js';
-import { buildImage } from '../../support/image.js';
+import { ensureCompanionImage } from '../../support/image.js';
 import { docker, mustRun } from '../../support/shell.js';
 import { checkpointAll } from '../diverge.js';
 import type { FaultCluster, FaultServer } from '../fault-cluster.js';
@@ -33,9 +31,7 @@ const three = ownCluster('own-wal', { settings });
 
 /** A pooler for reads. @returns a wait until it leads to a server, which gives all routes that it has had */
 async function startPooler({ network, names }: FaultCluster) {
-  const image = buildImage(companionTag('pooler', projectDirectory), () => [
-    companionContext('pooler', projectDirectory),
-  ]);
+  const image = ensureCompanionImage('pooler');
   // by its name, the next run removes that of a killed one
   const place = ['--name', `${network}-pooler`, '--network', network];
   const id = await docker('run', '--detach', ...place, '--env', 'PGRAFT_POOLER=standby', image);
