@@ -1,5 +1,5 @@
 import { readFileSync, rmSync } from 'node:fs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Machine } from '../../../../../cluster/hosts.js';
 import { Engine } from '../../../../../scripts/access/engine.js';
 import { clusterDirectory } from '../../../../../scripts/lib/paths.js';
@@ -8,7 +8,7 @@ import { isFree } from '../../../../../scripts/preflight/guards.js';
 import { buildCompanionImage, buildImage } from '../../../../../scripts/operations/machines/build-image.js';
 import { tryPorts } from '../../../../../scripts/operations/machines/try-ports.js';
 import { releasePorts, takePorts } from '../../../../support/ports.js';
-import { clusterOn, machinesIn, threeMachines } from '../../fake-machines.js';
+import { clusterOn, machinesIn, prefix as unusedPrefix, threeMachines } from '../../fake-machines.js';
 import { silentReport } from '../../fakes.js';
 import { ScriptedMachines } from './scripted-machines.js';
 
@@ -21,6 +21,14 @@ async function provide(machines: ScriptedMachines): Promise<string[]> {
 }
 
 describe('the image on the machines', () => {
+  // a build avoids the primary's machine, and would find the primary of the cluster that runs in this checkout
+  beforeEach(() => {
+    vi.stubEnv('PGRAFT_PREFIX', unusedPrefix);
+  });
+  afterEach(() => {
+    vi.unstubAllEnvs();
+  });
+
   it('is built once, on the first, and copied to the others; a second time nothing is done', async () => {
     const machines = new ScriptedMachines(threeMachines).put('down', [0]);
     expect(await provide(machines)).toEqual(['the image is built', 'the image is copied to machine 2, 3']);
