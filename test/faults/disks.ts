@@ -24,14 +24,27 @@ export interface Disk {
 /** By volume. */
 const made = new Map<string, Disk>();
 
-/** Without Docker's volume. @returns the device @throws Error where there are no loop devices, or not for this user */
+/** A disk without a file system. @returns the device @throws Error where there are no loop devices, or not for this user */
+export function attachFile(volume: string, megabytes: number): string {
+  const file = fileOf(volume);
+  command('truncate', '--size', `${megabytes}M`, file);
+  const device = command('losetup', '--find', '--show', file);
+  made.set(volume, { device, file: realpathSync(file) });
+  return device;
+}
+
+/** Without Docker's volume. @returns the device @throws Error as attachFile() */
 export function makeLoopDisk(volume: string, megabytes: number): string {
   const file = fileOf(volume);
   command('truncate', '--size', `${megabytes}M`, file);
   command('mkfs.ext4', '-q', '-m', '0', '-E', `root_owner=${owner}`, file);
-  const device = command('losetup', '--find', '--show', file);
-  made.set(volume, { device, file: realpathSync(file) });
-  return device;
+  return attachFile(volume, megabytes);
+}
+
+/** Its file system keeps its size. */
+export function growDisk(volume: string, megabytes: number): void {
+  command('truncate', '--size', `>${megabytes}M`, fileOf(volume));
+  command('losetup', '--set-capacity', deviceOf(volume));
 }
 
 /** @throws Error as makeLoopDisk() */

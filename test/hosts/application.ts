@@ -15,24 +15,31 @@ import type { Command } from './rig/namespaces.js';
 const deadline = 120_000;
 const queryDeadline = 10_000;
 
-export class Application {
+/** Test hosts, or machines with systemd. */
+interface Hosts<Host> extends Pick<Rig, 'forward'> {
+  readonly hosts: readonly Host[];
+}
+
+type Addressed = Pick<TestHost, 'id' | 'address'>;
+
+export class Application<Host extends Addressed = TestHost> {
   private constructor(
-    private readonly endpoints: ReadonlyMap<TestHost, Endpoint>,
+    private readonly endpoints: ReadonlyMap<Host, Endpoint>,
     private readonly login: Login,
     readonly load: WriteLoad,
   ) {}
 
   /** It tries every host of the rig, also those that have no server yet or any more. @param url gives login and port */
-  static async begin(rig: Rig, url: string): Promise<Application> {
+  static async begin<Host extends Addressed>(rig: Hosts<Host>, url: string): Promise<Application<Host>> {
     const { login, endpoints: printed } = readUrl(url);
     const port = printed[0]?.port ?? 0;
-    const endpoints = new Map<TestHost, Endpoint>();
+    const endpoints = new Map<Host, Endpoint>();
     for (const host of rig.hosts) endpoints.set(host, encrypted(await rig.forward(host, port)));
     const options = { endpoints: [...endpoints.values()], login, clients: 2, pace: 50, retry: unhurried };
     return new Application(endpoints, login, await WriteLoad.begin(options));
   }
 
-  server(host: TestHost): Asked {
+  server(host: Host): Asked {
     const endpoint = this.endpoints.get(host);
     if (endpoint === undefined) throw new Error(`host ${host.id} is newer than the application`);
     return {
@@ -43,7 +50,7 @@ export class Application {
   }
 
   /** Once writes are acknowledged, the host that has taken the newest. A server's id is its host's. */
-  async primary(): Promise<TestHost> {
+  async primary(): Promise<Host> {
     await goesOn(this.load, deadline);
     const id = this.load.acknowledgedWrites().at(-1)?.server;
     const host = [...this.endpoints.keys()].find((one) => one.id === id);
@@ -52,7 +59,7 @@ export class Application {
   }
 
   /** A sentence for each row that one of these hosts lacks or has twice, or that a deposed primary acknowledged. */
-  async damageOn(hosts: readonly TestHost[]): Promise<string[]> {
+  async damageOn(hosts: readonly Host[]): Promise<string[]> {
     const primary = await this.primary();
     const acknowledged = this.load.acknowledgedWrites();
     const standbys = hosts.filter((host) => host !== primary).map((host) => this.server(host));

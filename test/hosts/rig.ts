@@ -80,7 +80,7 @@ export class Rig {
   }
 
   /** Where this process reaches a port of a host. */
-  async forward({ address }: TestHost, port: number): Promise<Endpoint> {
+  async forward({ address }: Pick<TestHost, 'address'>, port: number): Promise<Endpoint> {
     return this.network.forward({ host: address, port });
   }
 

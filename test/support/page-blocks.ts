@@ -4,11 +4,17 @@ import { join } from 'node:path';
 
 /** The first code block in that language under a heading of the page, without prompts. @param path below docs/ */
 export function blockIn(path: string, heading: string, language = 'console'): string {
+  const [block] = blocksIn(path, heading, language);
+  if (block === undefined) throw new Error(`${path} has no ${language} block under "${heading}"`);
+  return block;
+}
+
+/** As blockIn(), but all of them. */
+export function blocksIn(path: string, heading: string, language = 'console'): string[] {
   const page = readFileSync(join(import.meta.dirname, '../../docs', path), 'utf8');
   const section = page.split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
-  const block = new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, 'm').exec(section)?.[1];
-  if (block === undefined) throw new Error(`${path} has no ${language} block under "${heading}"`);
-  return block.replaceAll(/^\$ /gm, '');
+  const blocks = section.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, 'gm'));
+  return [...blocks].map(([, block = '']) => block.replaceAll(/^\$ /gm, ''));
 }
 
 /** npx would take a second to find the program, and ask the registry if it does not. @param directory of the app or checkout */

@@ -142,6 +142,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'site-routine': { long: inside('cluster/sites', 'restarts routine') },
   fences: { long: ['cluster/sites/fence', 'hosts/fence'] },
   'site-moves': { long: ['cluster/sites/move'] },
+  machines: { long: ['hosts/systemd'] },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },
   'broken-links': { long: ['faults/broken-links'] },

@@ -1,4 +1,4 @@
-/** Namespaces of Linux, held by a process that ends when its standard input closes: they do not outlive the test. */
+/** Namespaces of Linux, held by a process that the kernel kills when the test's process ends. */
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -7,14 +7,15 @@ import { mustRun, type RunOptions } from '../../support/shell.js';
 /** A program and its arguments. */
 export type Command = readonly [string, ...string[]];
 
-const files = { net: 'net', mount: 'mnt', pid: 'pid_for_children', uts: 'uts' } as const;
+const files = { net: 'net', mount: 'mnt', pid: 'pid_for_children', uts: 'uts', ipc: 'ipc' } as const;
 
 export type Kind = keyof typeof files;
 
 export class Namespaces {
   private constructor(
     private readonly holder: ChildProcessWithoutNullStreams,
-    private readonly ended: Promise<unknown>,
+    /** With the signal that has ended process 1. */
+    readonly ended: Promise<NodeJS.Signals | null>,
   ) {}
 
   /**
@@ -25,8 +26,8 @@ export class Namespaces {
   static async open(kinds: readonly Kind[], init: Command): Promise<Namespaces> {
     const options = ['--net', '--pid', ...kinds.map((kind) => `--${kind}`), '--fork', '--kill-child'];
     // detached, so that a test can still heal and clean up after Ctrl-C
-    const holder = spawn('unshare', [...options, ...init], { detached: true });
-    const ended = once(holder, 'close');
+    const holder = spawn('setpriv', ['--pdeathsig', 'KILL', 'unshare', ...options, ...init], { detached: true });
+    const ended = once(holder, 'close').then(() => holder.signalCode);
     let errors = '';
     holder.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
     // until then /proc may still show the namespaces of this machine

@@ -57,6 +57,7 @@ export const suites: readonly Suite[] = [
       'hosts/from-ci',
     ],
   },
+  { name: 'machines', tests: ['hosts/systemd'] },
   { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
   {
     name: 'releases',
