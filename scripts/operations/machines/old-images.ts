@@ -10,6 +10,7 @@ import { activeEngines, type Engines } from '../../access/engines.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
+import { required } from '../../lib/shell.js';
 
 const deadline = 120_000;
 /** See cluster/image-tag.ts. */
@@ -46,8 +47,8 @@ async function imagesBefore(image: string, prefix: string, engine: Engine): Prom
   const [id, last] = [idOf(own), idOf(`${prefix}-current`)];
   if (id === undefined) return [];
   if (id !== last) {
-    if (last !== undefined) await engine.rows(['tag', last, `${repository}:${prefix}-previous`]);
-    await engine.rows(['tag', id, `${repository}:${prefix}-current`]);
+    if (last !== undefined) await addTag(last, `${repository}:${prefix}-previous`, engine);
+    await addTag(id, `${repository}:${prefix}-current`, engine);
     rows = await list();
   }
   // an earlier version has not marked the image that it ran
@@ -55,6 +56,11 @@ async function imagesBefore(image: string, prefix: string, engine: Engine): Prom
   // a newer one may be on its way into another cluster
   const older = rows.slice(rows.findLastIndex(([one]) => one === id) + 1).map(([one = '']) => one);
   return older.filter((one) => one !== id && rows.every(([other, tag = '']) => other !== one || contentTag.test(tag)));
+}
+
+/** Not by rows(), which counts as a question: the next list would be the one from before the tag. */
+async function addTag(id: string, name: string, engine: Engine): Promise<void> {
+  required(await engine.run(['tag', id, name], { deadline }), 'docker tag', 'a later deploy tries again');
 }
 
 /** The classic builder leaves the stage with the compilers. The newest one spares the next build their download. */

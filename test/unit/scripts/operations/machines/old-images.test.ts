@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { withOneReading } from '../../../../../scripts/lib/one-reading.js';
 import { removeOldImages } from '../../../../../scripts/operations/machines/old-images.js';
 import { clusterOn, dockerOver, threeMachines } from '../../fake-machines.js';
 import { silentReport } from '../../fakes.js';
@@ -31,11 +32,9 @@ class Images {
     if (!this.ids.includes(id)) this.build(id);
     const docker = dockerOver(threeMachines, (machine, command) => (machine.id === 1 ? this.#run(command) : undefined));
     const report = { ...silentReport(), note: (line: string) => void this.notes.push(line) };
-    await removeOldImages(
-      { ...cluster, prefix, server: { ...cluster.server, image: `ours:${tagOf(id)}` } },
-      docker,
-      report,
-    );
+    const deployed = { ...cluster, prefix, server: { ...cluster.server, image: `ours:${tagOf(id)}` } };
+    // In a deploy, a question that is asked again gets the earlier answer, unless something was changed since.
+    await withOneReading(async () => removeOldImages(deployed, docker, report));
     return this.ids.toReversed().join('');
   }
 
