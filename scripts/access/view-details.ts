@@ -117,6 +117,24 @@ export interface PoolerView {
   readonly problem: string | undefined;
   /** The same for the session address. @default - it is for reads, or an older version created it */
   readonly session?: Pick<PoolerView, 'port' | 'problem'>;
+  /** With `hosts`: the running servers to which it cannot connect. @default - none is known */
+  readonly unreached?: readonly UnreachedServer[] | undefined;
+}
+
+export interface UnreachedServer {
+  readonly container: string;
+  readonly host: string;
+  /** Those of PostgreSQL and the health checks that accept no connection. */
+  readonly ports: readonly number[];
+}
+
+/** A mount that is configured for Docker's data on a machine of `hosts`, and is not there. */
+export interface MissingDisk {
+  /** Of the machine. */
+  readonly id: number;
+  readonly mountPoint: string;
+  /** systemd does not start Docker without it. */
+  readonly isRequired: boolean;
 }
 
 export interface PendingSettings {
@@ -265,6 +283,7 @@ export interface TakeoverFacts {
 
 export type Detail =
   | 'nodes'
+  | 'missingDisks'
   | 'takeover'
   | 'isBackupIdle'
   | 'pressures'

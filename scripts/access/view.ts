@@ -5,6 +5,7 @@ import type {
   BackupsView,
   TlsView,
   LostServer,
+  MissingDisk,
   ExporterView,
   PoolerView,
   PendingSettings,
@@ -44,6 +45,8 @@ export interface ClusterView {
   readonly machines?: readonly MachineView[] | undefined;
   /** Those that still answer on machines that are marked lost. @default - none is known */
   readonly lostServers?: readonly LostServer[];
+  /** @default - none is known */
+  readonly missingDisks?: readonly MissingDisk[];
   /** The Raft members as reported by the leader, or else by another member; empty if none answers. */
   readonly members: readonly MemberView[];
   /** Settings that differ unexpectedly between servers; undefined if not read. */

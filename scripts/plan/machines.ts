@@ -17,8 +17,12 @@ export function silentMachines(situation: Situation): (Machine & { readonly prob
 export function silenceSentences({ situation, changes, machines = [] }: ReviewInput): string[] {
   const silent = silentMachines(situation);
   const isAlive = (id: number) => situation.kind === 'live' && isHeard(situation.view, id);
-  const dead = silent.map(({ id }) => id).filter((id) => changes.deployed.includes(id) && !isAlive(id));
-  return silent.map(({ id, problem }) => {
+  const diskOf = (id: number) => (situation.kind === 'live' ? missingDiskOf(situation.view, id) : undefined);
+  const dead = silent.map(({ id }) => id).filter((id) => changes.deployed.includes(id) && !isAlive(id) && !diskOf(id));
+  return silent.map((machine) => {
+    const { id } = machine;
+    const disk = diskOf(id);
+    const problem = disk === undefined ? machine.problem : diskSentence(machine, disk);
     const end =
       id === dead.at(-1)
         ? `; ${lostAdvice(machines, dead, situation.kind === 'live' ? situation.view.members : [])}`

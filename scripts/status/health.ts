@@ -11,6 +11,8 @@ import { missingProblems } from './dependencies.js';
 import { backupFolderFix } from '../access/backup-folder.js';
 import { backupProblems } from './backup-lines.js';
 import { tlsProblems } from './certificates.js';
+import { diskProblems, missingDiskOf } from './disks.js';
+import { unreachedProblems } from './pooler-reach.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
@@ -53,8 +55,8 @@ export function unescapedProblemsOf(view: ClusterView): string[] {
 }
 
 /** Empty volumes do not tell a loss from a first deploy, nor whether they belong to a standby cluster. */
-function noDataProblems({ prefix, nodes }: ClusterView): string[] {
-  if (nodes.length === 0 || !nodes.every(hasEmptyVolume)) return [];
+function noDataProblems({ prefix, nodes, missingDisks = [] }: ClusterView): string[] {
+  if (nodes.length === 0 || missingDisks.length > 0 || !nodes.every(hasEmptyVolume)) return [];
   const ways = waysAfterLoss({ prefix, ...(seemsInOwnStack(prefix) && { ownStack: true }) });
   return [
     `no server has data, which is normal while a first deploy or a restore runs. Otherwise the cluster's volumes were emptied. ${ways}; ` +
@@ -78,6 +80,7 @@ function problemsWith(view: ClusterView, outside: readonly string[]): string[] {
   const ofSite = standby === undefined ? [] : siteProblems(view, standby);
   const found = [
     ...lostServerProblems(view),
+    ...diskProblems(view),
     ...(standby === undefined ? clusterProblems(view) : ofSite),
     // the servers of a demoted cluster, and of one that is being promoted, stop on purpose
     ...(ofSite.length > 0 ? [] : view.nodes.flatMap((node) => nodeProblems(view, node, standby !== undefined))),
@@ -94,6 +97,7 @@ function problemsWith(view: ClusterView, outside: readonly string[]): string[] {
     ...(view.preloadProblems ?? []),
     ...(view.accessProblems ?? []),
     ...poolerProblems(view),
+    ...unreachedProblems(view),
     ...tlsProblems(view),
     ...protectionProblems(view),
   ];
@@ -172,6 +176,9 @@ function nodeProblems(view: ClusterView, node: NodeView, follows = false): strin
 function processProblem(view: ClusterView, node: NodeView): string | undefined {
   const { container, docker, postgres, entryPoint } = node;
   const since = sincePhrase(view, node);
+  // Any other advice would have the server copy the data onto the root disk.
+  if (missingDiskOf(view, node.id) !== undefined)
+    return `it is down${since}, and its machine lacks the disk for its data`;
   if (node.unreachable === true) return unreachableProblem(view, node, since);
   const program = dockerFor(view, node.id);
   if (docker.status === 'paused')
@@ -313,7 +320,7 @@ function isLost({ entryPoint, raft }: NodeView): boolean {
  * A server that is down counts as intact, because its state is unknown until it starts.
  */
 export function hopelessSentence(view: ClusterView, voters: readonly number[]): string | undefined {
-  const gone = view.nodes.filter((node) => voters.includes(node.id) && isLost(node));
+  const gone = view.nodes.filter((node) => voters.includes(node.id) && isLost(node) && !missingDiskOf(view, node.id));
   if (gone.length === 0 || !hasFormed(view) || gone.length <= toleratedFailures(voters.length)) return undefined;
   const containers = gone.map(({ container }) => container).join(', ');
   return (

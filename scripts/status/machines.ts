@@ -1,6 +1,7 @@
 /** The machines of `hosts` on the status page: which may fail, and what then. Pure. */
 import { majority } from '../../cluster/quorum.js';
 import { findNode, primaryOf, type ClusterView, type MachineView } from '../access/view.js';
+import { missingDiskOf } from './disks.js';
 import { failoverSafety } from './failover.js';
 import type { Paint } from './format.js';
 import { problemOf, votersOf } from './health.js';
@@ -29,7 +30,7 @@ export function machineLines(view: ClusterView, paint: Paint): string[] {
   const dead = machines
     .filter(({ id, state, problem }) => state !== 'lost' && problem !== undefined && findNode(view, id) !== undefined)
     .map(({ id }) => id)
-    .filter((id) => !isHeard(view, id));
+    .filter((id) => !isHeard(view, id) && missingDiskOf(view, id) === undefined);
   return [
     ...machines.map((machine) => `Machine ${machine.id} : ${machine.ssh}, ${stateOf(machine)}`),
     ...zoneLines(view, paint),
@@ -42,6 +43,8 @@ export function machineLines(view: ClusterView, paint: Paint): string[] {
     if (returned?.writable === true) return paint.bad(`marked lost, but its server at ${address} accepts writes`);
     if (returned !== undefined)
       return paint.notable(`marked lost, but its server at ${address} still answers; save what you need, and wipe it`);
+    const disk = missingDiskOf(view, id);
+    if (disk !== undefined) return paint.bad(`its disk is not mounted at ${disk.mountPoint}`);
     if (state !== 'active' && node === undefined) {
       // its server and volume are listed unless the machine does not answer
       const isDone = problem === undefined || view.members.length > 0;

@@ -1,5 +1,7 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
 import { addressOf } from '../../cluster/endpoints.js';
+import { UnreachableError } from '../access/docker-errors.js';
+import { UserError } from '../lib/errors.js';
 import { readVerification } from '../access/verification-record.js';
 import { readAccessProblems } from './access.js';
 import { readArchitecture } from './architecture.js';
@@ -7,6 +9,7 @@ import { readBackups } from './backups.js';
 import { readTlsView } from './certificates.js';
 import { databaseReaders } from './databases.js';
 import { readMissing } from './dependencies.js';
+import { diskSentences, readMissingDisks } from './disks.js';
 import { problemsOf } from './health.js';
 import { readIdleBackup } from './idle-backup.js';
 import { readProtection, type Protection } from '../access/protection.js';
@@ -15,6 +18,7 @@ import { joining } from '../access/joint-query.js';
 import type { Live } from '../access/open.js';
 import { readLostServers } from './lost-servers.js';
 import { readPendingSettings } from './pending-settings.js';
+import { confirmUnreached } from './pooler-reach.js';
 import { readPreloadProblems } from './preloads.js';
 import { readPressures } from './pressure.js';
 import { readProtectionView } from './protection.js';
@@ -40,9 +44,32 @@ const poolersDeadlines = { usual: 2_000, slow: 30_000 };
  * The view for problemsOf() and the status page.
  *
  * @returns undefined when there is no cluster
- * @throws UserError when the Docker engine does not answer
+ * @throws UserError when the Docker engine does not answer, or no server is found and a machine lacks its disk
  */
 export async function readStatus(live: Live): Promise<ClusterView | undefined> {
+  const { engines, machines } = live.docker;
+  if (machines === undefined) return readServices(live);
+  const [view, { missingDisks, unasked }] = await Promise.all([
+    readServices(live).catch((error: unknown) => {
+      if (error instanceof UnreachableError) return error;
+      throw error;
+    }),
+    readMissingDisks(engines),
+  ]);
+  const causes = diskSentences(machines, missingDisks).join('\n       ');
+  if (view instanceof UnreachableError)
+    throw causes === '' ? view : new UnreachableError(`${causes}\n       ${view.message}`);
+  if (view === undefined) {
+    if (causes === '') return undefined;
+    throw new UserError(`no server of cluster ${live.prefix} was found: ${causes}`);
+  }
+  const answers = (id?: number) => view.machines?.some((one) => one.id === id && one.problem === undefined);
+  const unchecked = [...(view.unchecked ?? []), ...unasked.filter(({ id }) => answers(id))];
+  return { ...view, ...(missingDisks.length > 0 && { missingDisks }), unchecked };
+}
+
+/** All that Docker, the servers and their companions tell. */
+async function readServices(live: Live): Promise<ClusterView | undefined> {
   const { prefix, docker } = live;
   const [objects, { holders }] = await readEngines(prefix, docker);
   const [cluster, quickly] = await Promise.all([
@@ -53,7 +80,8 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const isPassive = standbyOf(cluster) !== undefined;
   const isSlow = cluster.nodes.some(({ postgres }) => postgres.accepting && postgres.slow === true);
   const asksAgain = !isPassive && isSlow && poolerProblems({ ...cluster, poolers: quickly }).length > 0;
-  const poolers = asksAgain ? await readPoolers(docker, objects, poolersDeadlines.slow) : quickly;
+  const read = asksAgain ? await readPoolers(docker, objects, poolersDeadlines.slow) : quickly;
+  const poolers = isPassive ? undefined : read && (await confirmUnreached(live, cluster, read));
   // the poolers and the exporter need a primary, which makes their logins
   const view = isPassive ? await withRecordsIfFollowing(docker, cluster) : { ...cluster, poolers };
   const [exporters, lostServers, details] = await Promise.all([

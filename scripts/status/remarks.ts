@@ -3,6 +3,7 @@ import { commandName } from '../../base/commands.mjs';
 import { architectureRemarks } from './architecture.js';
 import { keyRemarks } from './backup-lines.js';
 import { tlsRemarks } from './certificates.js';
+import { diskRemarks } from './disks.js';
 import { extensionRemarks } from './extensions.js';
 import { exporterRemarks } from './sidecars.js';
 import { pendingRemarks } from './pending-settings.js';
@@ -42,6 +43,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...reportReplicaRemarks(view),
     ...pressureRemarks(view),
     ...storageRemarks(view),
+    ...diskRemarks(view),
     ...invalidIndexRemarks(view),
     ...logicalSlotRemarks(view),
     ...passwordRemarks(view),

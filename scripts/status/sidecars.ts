@@ -8,7 +8,8 @@ import { dockerOn, type Engine } from '../access/engine.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 import type { Engines } from '../access/engines.js';
 import { dockerFor } from './machine-advice.js';
-import type { ExporterView, PoolerView } from '../access/view-details.js';
+import { addressesOf, firewallAdvice, quickTry, serversToTry, unreachedIn } from './pooler-reach.js';
+import type { ExporterView, PoolerView, UnreachedServer } from '../access/view-details.js';
 import { dockerAt } from '../access/docker-errors.js';
 import { runIn } from '../access/image/client.js';
 import { snippets } from '../access/image/snippets.js';
@@ -24,8 +25,8 @@ const fullProblem =
 const lateAddressFix =
   'The machine did not have that address when Docker started. Set the sysctl net.ipv4.ip_nonlocal_bind=1 there';
 const firewallFix =
-  ". Check that the input rules of the machine's firewall admit its own containers. If all rules were flushed, " +
-  'restart pgraft-firewall and Docker there';
+  ". Check that the input rules of the machine's firewall, such as ufw, admit its own containers. " +
+  'If all rules were flushed, restart pgraft-firewall and Docker there';
 
 /** The problem of a pooler or exporter that is not running. */
 function stoppedProblem(
@@ -50,21 +51,30 @@ function brokenProblem(container: string, why: string, docker: string): string {
   return `${why}; ${commandName('start')} configures it again, and ${docker} logs ${container} tells more${flushed}`;
 }
 
-/** Asks each pooler for its targets, and logs in through each address; undefined if the cluster has no poolers. */
+/**
+ * Asks each pooler for its targets, and logs in through each address; undefined if the cluster has no poolers.
+ * Their `unreached` are only suspicions, which confirmUnreached() has to check.
+ */
 export async function readPoolers(
   docker: Docker,
   { poolers = [], containers = [] }: Partial<Pick<ClusterObjects, 'poolers' | 'containers'>>,
   deadline: number,
 ): Promise<PoolerView[] | undefined> {
   if (poolers.length === 0) return undefined;
-  const views = await Promise.all(poolers.map(async (pooler) => readPooler(docker, pooler, deadline)));
+  const servers = serversToTry(containers);
+  const views = await Promise.all(poolers.map(async (pooler) => readPooler(docker, pooler, servers, deadline)));
   // with hosts, poolers know the servers by address
   const nameOf = (host: string) =>
     containers.find(({ machine, postgres }) => machine !== undefined && postgres?.host === host)?.container ?? host;
   return views.map((view) => ({ ...view, to: view.to.map(nameOf) }));
 }
 
-async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Promise<PoolerView> {
+async function readPooler(
+  docker: Docker,
+  pooler: Pooler,
+  servers: readonly UnreachedServer[],
+  deadline: number,
+): Promise<PoolerView> {
   const { container, leads, postgres, session, status } = pooler;
   const viewOf = (to: readonly string[], ofPool: string | undefined, ofSession: string | undefined): PoolerView => ({
     ...{ container, leads, port: postgres?.port, to, problem: ofPool },
@@ -72,8 +82,8 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
   });
   const engine = docker.engineOf(container);
   if (status !== 'running') return viewOf([], stoppedProblem(pooler, engine), stoppedProblem(pooler, engine));
-  const before = await readPoolerState(docker, container, deadline);
-  const { serves, password } = before;
+  const before = await readPoolerState(docker, container, deadline, servers);
+  const { serves, password, unreached } = before;
   const [ofPool, ofSession] = await Promise.all([
     serves ? (postgres ? whyNoLogin(engine, postgres, password, deadline) : unpublished) : undefined,
     serves && session ? whyNoSession(engine, { container, endpoint: session }, password, deadline) : undefined,
@@ -87,17 +97,28 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
     const why = now.failure ?? (isUnchanged ? atLogin : undefined);
     return why && (fullServer.test(why) ? fullProblem : brokenProblem(container, why, dockerOn(engine)));
   };
-  return viewOf(now.to, problemOf(atPool), problemOf(atSession));
+  return { ...viewOf(now.to, problemOf(atPool), problemOf(atSession)), ...(unreached.length > 0 && { unreached }) };
 }
 
-export async function readPoolerState(docker: Docker, container: string, deadline: number) {
-  const { ok, problem, stdout } = await runIn(docker, container, snippets.poolerStateAndPassword, { deadline });
+/** @param servers those whose ports the same command tries */
+export async function readPoolerState(
+  docker: Docker,
+  container: string,
+  deadline: number,
+  servers: readonly UnreachedServer[] = [],
+) {
+  const command =
+    servers.length === 0
+      ? snippets.poolerStateAndPassword
+      : snippets.poolerStateAndPorts(addressesOf(servers), quickTry);
+  const { ok, problem, stdout } = await runIn(docker, container, command, { deadline });
   const to = /^target=(.+)$/m.exec(stdout)?.[1]?.split(' ') ?? [];
   return {
     to,
     serves: ok && to.length > 0 && !stdout.includes('held=yes'),
     password: /:pgraft_pooler:(.+)$/m.exec(stdout)?.[1] ?? '',
     failure: ok ? undefined : problem,
+    unreached: unreachedIn(stdout, servers),
   };
 }
 
@@ -159,10 +180,18 @@ export async function readExporter(
     host === undefined || port === undefined
       ? unpublished
       : await whyNoMetrics(engine, { host, port }, server, scrapeDeadline);
-  return {
-    ...exporter,
-    problem: why && brokenProblem(container, `Prometheus gets no metrics: ${why}`, dockerOn(engine)),
-  };
+  if (why === undefined) return { ...exporter, problem: undefined };
+  const cause = `Prometheus gets no metrics: ${why}`;
+  // The exporter shares its network with the poolers of its machine, so what keeps them from the server keeps it too.
+  const isBlocked = view.poolers?.some(
+    (pooler) =>
+      machineIdOf(view.prefix, pooler.container) === machine && pooler.unreached?.some((one) => one.host === server),
+  );
+  const problem =
+    isBlocked === true
+      ? `${cause}; ${firewallAdvice(view.prefix, machine, machine)}`
+      : brokenProblem(container, cause, dockerOn(engine));
+  return { ...exporter, problem };
 }
 
 /** The exporters that were read, with or without `hosts`. Pure. */

@@ -19,6 +19,7 @@ const details = {
   architectureChange: { subject: 'whether the indexes fit the processor architecture', judged: true },
   missing: { subject: 'whether the image has what the data needs', judged: true, isProgram: true },
   takeover: { subject: 'what it lacks to take over', judged: true, isProgram: true },
+  missingDisks: { subject: 'whether the disk for its data is mounted', judged: false },
   extensions: { subject: 'the extensions', judged: false, isProgram: true },
   invalidIndexes: { subject: 'the indexes', judged: false, isProgram: true },
   differences: { subject: 'differences of settings', judged: false },

@@ -20,6 +20,12 @@ const linkedWal = `find ${versionDirectory}/main/pg_wal -ignore_readdir_race -ma
 const packages =
   "dpkg-query --show --showformat='${db:Status-Status} ${Package} ${Version}\\n' | sed -n 's/^installed //p'";
 
+const poolerState = 'pgraft-pooler state && cat /var/lib/pgraft-pooler/pgpass';
+/** Takes seconds as $0, and addresses. It sends nothing, because PostgreSQL would log that. 124: the time is over. */
+const tryPorts = `timeout "$0" bash -c 'for one; do
+    (true <>"/dev/tcp/\${one%:*}/\${one#*:}" && echo "reached=$one") 2>/dev/null &
+  done; wait' bash "$@" || [ $? = 124 ]`;
+
 export const snippets = {
   file: (path: string) => reads('cat', path),
   replaceSecrets: changes('bash', '-c', replaceFiles),
@@ -37,7 +43,12 @@ export const snippets = {
   packages: reads('sh', '-c', packages),
   filesOf: (names: readonly string[]) => reads('dpkg-query', '--listfiles', ...names),
   /** In a pooler. One command, because that is what takes the time. */
-  poolerStateAndPassword: reads('sh', '-c', 'pgraft-pooler state && cat /var/lib/pgraft-pooler/pgpass'),
+  poolerStateAndPassword: reads('sh', '-c', poolerState),
+  /** Prints `reached=<host>:<port>` for each of `addresses` that accepts a connection within `seconds`. */
+  tryPorts: (addresses: readonly string[], seconds: number) => reads('sh', '-c', tryPorts, `${seconds}`, ...addresses),
+  /** poolerStateAndPassword, and tryPorts() meanwhile. Its status is that of the former. */
+  poolerStateAndPorts: (addresses: readonly string[], seconds: number) =>
+    reads('sh', '-c', `${tryPorts} & ${poolerState}; status=$?; wait; exit $status`, `${seconds}`, ...addresses),
 };
 
 /** In the data directory: the commit log and the multixacts. */

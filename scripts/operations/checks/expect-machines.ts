@@ -8,6 +8,7 @@ import { readCluster } from '../../access/read.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { lostAdvice } from '../../status/machine-advice.js';
+import { whyDisksMissing } from '../machines/disk-checks.js';
 import { checkMachines } from '../machines/preflight.js';
 import { whyMarkedMustStay } from '../members/remove-member-plan.js';
 
@@ -20,8 +21,13 @@ export async function expectAnswering(prefix: string, { machines, engines }: Doc
   );
   const silent = answers.filter(({ problem }) => problem !== undefined);
   if (silent.length === 0) return;
-  const ids = silent.flatMap(({ machine }) => (machine !== undefined && machine.id in deployed ? machine.id : []));
-  const lines = [...silent.map(({ problem }) => problem), ...(ids.length === 0 ? [] : [lostAdvice(machines, ids)])];
+  const all = silent.flatMap(({ machine }) => machine?.id ?? []);
+  const waiting = await whyDisksMissing({ engines }, all);
+  const ids = all.filter((id) => id in deployed && !waiting.has(id));
+  const lines = [
+    ...silent.map(({ machine, problem }) => (machine && waiting.get(machine.id)) ?? problem),
+    ...(ids.length === 0 ? [] : [lostAdvice(machines, ids)]),
+  ];
   throw new UserError(`nothing was changed: ${lines.join('\n       ')}`);
 }
 

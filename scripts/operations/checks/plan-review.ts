@@ -34,6 +34,7 @@ import { answeringObjects, openDocker } from '../../access/docker.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
+import { withDisksOfSilent } from '../../status/disks.js';
 import { primaryOf } from '../../access/view.js';
 import { changesOf, sentInState, type SentSettings } from '../../plan/changes.js';
 import { clustersIn, type PlannedCluster } from '../../plan/clusters.js';
@@ -274,8 +275,9 @@ async function readSituation(
     return await withLive(settings, async (live) => {
       const look = async () => readCluster(live);
       // after an unfinished first deploy no leader is elected until the next deploy
-      const view = firstUnfinished ? await look() : await waitForLeader(look, live.clock);
-      if (view === undefined) return { kind: 'absent' };
+      const read = firstUnfinished ? await look() : await waitForLeader(look, live.clock);
+      if (read === undefined) return { kind: 'absent' };
+      const view = await withDisksOfSilent(read, live.docker);
       if (live.sql !== undefined) {
         const { containers } = await answeringObjects(settings.prefix, live.docker);
         const verified = await withVerification(live, view);

@@ -12,6 +12,7 @@ import type { Report } from '../../lib/report.js';
 import { scramRounds, verifierOf } from '../../lib/verifier.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
 import { archiveNameSql } from '../../status/backups.js';
+import { findUnreached, firewallAdvice } from '../../status/pooler-reach.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
@@ -178,12 +179,18 @@ export async function configurePoolers(
     await sendPeers({ poolers, nodes }, live.docker);
   };
   const setup = { companion: 'pooler', containers, grants: poolerGrants, servers: hosts, password, prepare } as const;
-  await report.step('the poolers know the servers', async () => provisionCompanions(setup, live));
+  const onMachines = poolers.filter(({ machine }) => machine !== undefined).map(({ container }) => container);
+  const [, unreached] = await report.step('the poolers know the servers', async () =>
+    Promise.all([provisionCompanions(setup, live), findUnreached(live, onMachines)]),
+  );
+  // No refusal: the poolers may serve all the same, and this deploy may be a repair.
+  for (const { problem } of unreached) report.note(`warning: ${problem}`);
   const leads = { isReady: (state: string) => state.includes('held=no'), unready: 'clients wait' };
   for (const { container, port } of poolers) {
-    await report.step(`${container} routes clients of port ${port} to a server`, async (progress) =>
-      waitForCompanion({ companion: 'pooler', container }, leads, { ...live, progress }),
-    );
+    const wait = async (progress: (line: string) => void) =>
+      waitForCompanion({ companion: 'pooler', container }, leads, { ...live, progress });
+    if (unreached.some(({ pooler }) => pooler === container)) await wait(() => undefined);
+    else await report.step(`${container} routes clients of port ${port} to a server`, wait);
   }
 }
 
@@ -289,8 +296,10 @@ export async function configureExporter(
     const servers = cluster.nodes.map((node) => peerEndpoint(node).host);
     await provisionCompanions({ companion: 'exporter', containers, grants: exporterGrants, servers }, live);
     // one server is enough: the exporter queries the others when they are back
-    const answers = { isReady: (state: string) => state.includes('=1'), unready: 'no server answers it' };
+    const isReady = (state: string) => state.includes('=1');
     for (const { container, machine } of exporters) {
+      const advice = machine === undefined ? '' : `; ${firewallAdvice(live.prefix, machine, machine)}`;
+      const answers = { isReady, unready: `no server answers it${advice}` };
       const beside = (cluster.poolers ?? []).filter((pooler) => pooler.machine === machine);
       await namePoolers(container, beside, live.docker);
       await waitForCompanion({ companion: 'exporter', container }, answers, { ...live, progress });

@@ -4,6 +4,7 @@ import { readMode, type ModeReading } from '../../access/mode.js';
 import { noCancellation, withCancellation, type Cancellation } from '../../lib/cancellation.js';
 import { unlessRefusal, UserError } from '../../lib/errors.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
+import { expectDisks } from '../machines/disk-checks.js';
 import { lockMachines } from '../machines/lock.js';
 import { refuseNewerCluster } from '../shared/version.js';
 import { commandModes, refusalOf, type Command } from './command-modes.js';
@@ -66,12 +67,20 @@ export function refuseWhileChanging(prefix: string): void {
   refuseDuringDeploy(prefix);
 }
 
-/** Call before anything is changed. @throws UserError if the cluster is newer, or `command` does not run in its mode */
+/** These take a server without its volume for one that has lost its data. */
+const replacingData: readonly Command[] = ['start', 'deploy', 'recover', 'restore', 'follow', 'adopt'];
+
+/**
+ * Call before anything is changed.
+ *
+ * @throws UserError if the cluster is newer, `command` does not run in its mode, or it needs a disk that is not mounted
+ */
 export async function admit(command: Command, prefix: string, docker: Docker): Promise<void> {
   const objects = await answeringObjects(prefix, docker);
   const [, refusal] = await Promise.all([
     refuseNewerCluster(prefix, docker, objects),
     findRefusal(command, prefix, docker, objects),
+    replacingData.includes(command) ? expectDisks(prefix, docker, objects) : undefined,
   ]);
   if (refusal !== undefined) throw new UserError(refusal);
 }

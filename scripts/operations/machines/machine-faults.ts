@@ -1,6 +1,7 @@
 /** Why a machine that answers cannot run a server. Pure. */
 import { machineName, type Machine } from '../../../cluster/hosts.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
+import type { Mounts } from '../../access/data-disk.js';
 import type { Engine } from '../../access/engine.js';
 import type { Login } from '../../access/machine-facts.js';
 import { loginCommand } from '../../access/ssh-command.js';
@@ -23,6 +24,8 @@ export interface Examined {
   readonly resolved?: readonly string[] | undefined;
   /** All on its engine, also those of others. */
   readonly objects: readonly NamedObject[];
+  /** @default - it has no systemd */
+  readonly mounts?: Mounts | undefined;
 }
 
 /** Whether it has neither the container nor the volume of its server. */

@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isActive, type Machine } from '../../../cluster/hosts.js';
+import { readMounts } from '../../access/data-disk.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import type { Docker } from '../../access/docker.js';
 import type { Engine } from '../../access/engine.js';
@@ -14,6 +15,7 @@ import { reachFrom } from '../../access/ssh-reach.js';
 import { listObjects } from '../../preflight/guards.js';
 import { lostAdvice } from '../../status/machine-advice.js';
 import { merged, type Findings } from '../../preflight/findings.js';
+import { diskFindings, whyDisksMissing } from './disk-checks.js';
 import { findLeftovers } from './leftovers.js';
 import { faultsAmong, faultsOf, isNew, remarksOn, type Examined } from './machine-faults.js';
 import { findBlockedPorts } from './reachability.js';
@@ -23,6 +25,7 @@ const info = z.object({
   OSType: z.string(),
   OperatingSystem: z.string(),
   Architecture: z.string(),
+  DockerRootDir: z.string().optional(),
   SecurityOptions: z.array(z.string()).nullish(),
 });
 
@@ -45,27 +48,37 @@ export async function checkMachines(
   const ends = sound.map((one) => ({ ...one, isNew: isNew(prefix, one) }));
   const [leftovers, ports] = await Promise.all([findLeftovers(prefix, active), findBlockedPorts(cluster, ends, reach)]);
   const exists = examined.some((one) => !isNew(prefix, one));
-  const ids = silent.map(({ machine }) => machine.id);
+  const waiting = await whyDisksMissing(
+    docker,
+    silent.map(({ machine }) => machine.id),
+  );
+  const ids = silent.map(({ machine }) => machine.id).filter((id) => !waiting.has(id));
+  const disks = examined.map((one) => diskFindings(prefix, one));
   const refusals = [
-    ...silent.map(({ problem }) => problem),
+    ...silent.map(({ machine, problem }) => waiting.get(machine.id) ?? problem),
+    ...disks.flatMap(({ refusal }) => refusal ?? []),
     ...(exists && ids.length > 0 ? [lostAdvice(machines, ids)] : []),
     ...active.flatMap(faultsOf),
     ...faultsAmong(active),
     ...leftovers,
   ];
-  const remarks = active.flatMap((one) => remarksOn(one, machines));
+  const remarks = [
+    ...active.flatMap((one) => remarksOn(one, machines)),
+    ...disks.flatMap(({ remark }) => remark ?? []),
+  ];
   return { ...merged({ refusals }, ports), ...(remarks.length > 0 && { remarks }) };
 }
 
 async function examine(engine: Engine, machine: Machine): Promise<Examined | { machine: Machine; problem: string }> {
   try {
     const [json = ''] = (await engine.rows(['info', '--format', '{{json .}}'])).flat();
-    const { ID, OSType, OperatingSystem, Architecture, SecurityOptions } = info.parse(JSON.parse(json));
-    const [login, addresses, resolved, objects] = await Promise.all([
+    const { ID, OSType, OperatingSystem, Architecture, SecurityOptions, DockerRootDir } = info.parse(JSON.parse(json));
+    const [login, addresses, resolved, objects, mounts] = await Promise.all([
       readLogin(engine),
       addressesOf(engine),
       machine.name === undefined ? undefined : resolveOn(engine, machine.name),
       listObjects(openEngines(engine)),
+      readMounts(engine, DockerRootDir),
     ]);
     const isRootless = SecurityOptions?.includes('name=rootless') === true;
     const isNative = OSType === 'linux' && !OperatingSystem.includes('Docker Desktop') && !isRootless;
@@ -81,6 +94,7 @@ async function examine(engine: Engine, machine: Machine): Promise<Examined | { m
       addresses,
       resolved,
       objects,
+      mounts,
     };
   } catch (error) {
     if (error instanceof UnreachableError) return { machine, problem: error.message };

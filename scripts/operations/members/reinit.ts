@@ -12,6 +12,7 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { problemOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
 import { spareStandby } from '../clients/hold-clients.js';
+import { whyDisksMissing } from '../machines/disk-checks.js';
 
 /** Clone time grows with the data. */
 const deadlines = { command: 60_000, begun: 300_000, copied: 24 * 3_600_000 };
@@ -31,6 +32,9 @@ export async function reinit(
   const { docker, clock } = live;
   const node = pickNode((await readExistingCluster(live)).nodes, given);
   const { id, container } = node;
+  const missingDisk = (await whyDisksMissing(docker, [id])).get(id);
+  if (missingDisk !== undefined && !node.postgres.accepting) throw new UserError(`nothing was changed: ${missingDisk}`);
+  if (missingDisk !== undefined) report.note(`warning: ${missingDisk}`);
   if (node.docker.status !== 'running')
     throw new UserError(`${container} does not run, so it cannot copy anything; ${commandName('start')} starts it`);
   const fix = `the server goes on by itself; see ${commandName('status')} and ${commandName('logs')}`;

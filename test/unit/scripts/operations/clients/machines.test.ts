@@ -1,13 +1,16 @@
 /** Poolers and exporters on every machine. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { UnreachableError } from '../../../../../scripts/access/docker-errors.js';
 import type { Pooler } from '../../../../../scripts/access/docker.js';
 import type { Live } from '../../../../../scripts/access/open.js';
 import { configureExporter, configurePoolers } from '../../../../../scripts/operations/clients/companions.js';
 import { spareStandby, withClientsHeld } from '../../../../../scripts/operations/clients/hold-clients.js';
+import { findUnreached } from '../../../../../scripts/status/pooler-reach.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { declaredOn, three } from '../../fake-machines.js';
 import { failed, healthyView, ok, silentReport } from '../../fakes.js';
+
+vi.mock('../../../../../scripts/status/pooler-reach.js', { spy: true });
 
 const poolers = [1, 2, 3].flatMap((machine) =>
   (['primary', 'standby'] as const).map((leads): Pooler => {
@@ -57,6 +60,23 @@ describe('the companions of hosts', () => {
     expect(configured.get('pgraft-ro-2')?.slice(1)).toEqual([
       ...['postgres_port=6000', 'health_port=8008'],
       ...['server=192.0.2.1', 'server=192.0.2.2', 'server=192.0.2.3'],
+    ]);
+  });
+
+  it('are poolers that get a warning in place of their step if they do not reach a server', async () => {
+    const { live } = clusterWith(() => 'held=no\n');
+    vi.mocked(findUnreached).mockResolvedValueOnce([{ pooler: 'pgraft-rw-2', problem: 'it is blocked' }]);
+    const lines: string[] = [];
+    const { step } = silentReport();
+    await configurePoolers(cluster, live, {
+      note: (line) => void lines.push(line),
+      step: async (title, work) => step(title, work).finally(() => lines.push(title)),
+    });
+    expect(lines).toContain('warning: it is blocked');
+    expect(lines.flatMap((line) => /^(\S+) routes/.exec(line)?.[1] ?? [])).toEqual([
+      'pgraft-rw-1',
+      'pgraft-ro-1',
+      'pgraft-ro-2',
     ]);
   });
 
