@@ -1,6 +1,7 @@
 /** What a deploy means for the machines of `hosts`, and what they mean for it. Pure. */
 import { isActive, isLost, machineName, type Machine } from '../../cluster/hosts.js';
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
+import { diskSentence, missingDiskOf } from '../status/disks.js';
 import { whyLostForGood, isHeard, lostAdvice } from '../status/machine-advice.js';
 import { count, list } from './format.js';
 import { finding, refused, stopsAt, type Facts, type Finding, type ReviewInput, type Situation } from './situation.js';

@@ -8,6 +8,8 @@ import { expectAnswering } from '../../../../scripts/operations/checks/expect-ma
 import { admit } from '../../../../scripts/operations/entry/enter.js';
 import { checkMachines } from '../../../../scripts/operations/machines/preflight.js';
 import { reinit } from '../../../../scripts/operations/members/reinit.js';
+import { silenceSentences } from '../../../../scripts/plan/machines.js';
+import { withDisksOfSilent } from '../../../../scripts/status/disks.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readStatus } from '../../../../scripts/status/read-status.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
@@ -148,6 +150,14 @@ describe('a machine without its disk', () => {
 
   it('is named as such when its Docker does not answer', async () => {
     await expect(expectAnswering(prefix, dockerWith(heldBack))).rejects.toThrow(missing);
+  });
+
+  it('is not given up by the review', async () => {
+    const view = await withDisksOfSilent(withSilentMachine(healthy, 2), dockerWith(heldBack));
+    const input = { situation: { kind: 'live', view }, changes: { deployed: [1, 2, 3] }, machines: threeMachines };
+    const sentences = silenceSentences(input as unknown as Parameters<typeof silenceSentences>[0]).join();
+    expect(sentences).toMatch(missing);
+    expect(sentences).not.toContain('gone for good');
   });
 
   it('stops a reinit of its server', async () => {

@@ -10,7 +10,10 @@ const release = vi.hoisted(() => vi.fn<() => void>());
 vi.mock('../../../../../scripts/access/open.js', () => ({
   withLive: async (_settings: unknown, work: (live: object) => Promise<unknown>) => work({}),
 }));
-vi.mock('../../../../../scripts/access/docker.js', () => ({ openDocker: vi.fn(), answeringObjects: vi.fn() }));
+vi.mock('../../../../../scripts/access/docker.js', () => ({
+  openDocker: () => ({ engines: [] }),
+  answeringObjects: () => Promise.resolve({ containers: [], volumes: [], networks: [] }),
+}));
 vi.mock('../../../../../scripts/operations/shared/version.js', () => ({ refuseNewerCluster: () => Promise.resolve() }));
 vi.mock('../../../../../scripts/operations/machines/hold-lock.js', () => ({
   holdCluster: () => Promise.resolve({ lost: new Promise(() => undefined), release }),
