@@ -67,10 +67,10 @@ describe('the companions of hosts', () => {
     const { live } = clusterWith(() => 'held=no\n');
     vi.mocked(findUnreached).mockResolvedValueOnce([{ pooler: 'pgraft-rw-2', problem: 'it is blocked' }]);
     const lines: string[] = [];
-    const { step } = silentReport();
+    const report = silentReport();
     await configurePoolers(cluster, live, {
       note: (line) => void lines.push(line),
-      step: async (title, work) => step(title, work).finally(() => lines.push(title)),
+      step: async (title, work) => report.step(title, work).finally(() => lines.push(title)),
     });
     expect(lines).toContain('warning: it is blocked');
     expect(lines.flatMap((line) => /^(\S+) routes/.exec(line)?.[1] ?? [])).toEqual([
