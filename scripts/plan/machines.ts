@@ -1,6 +1,7 @@
 /** What a deploy means for the machines of `hosts`, and what they mean for it. Pure. */
 import { isActive, isLost, machineName, type Machine } from '../../cluster/hosts.js';
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
+import { diskSentence, missingDiskOf } from '../status/disks.js';
 import { whyLostForGood, isHeard, lostAdvice } from '../status/machine-advice.js';
 import { count, list } from './format.js';
 import { finding, refused, stopsAt, type Facts, type Finding, type ReviewInput, type Situation } from './situation.js';
@@ -17,8 +18,12 @@ export function silentMachines(situation: Situation): (Machine & { readonly prob
 export function silenceSentences({ situation, changes, machines = [] }: ReviewInput): string[] {
   const silent = silentMachines(situation);
   const isAlive = (id: number) => situation.kind === 'live' && isHeard(situation.view, id);
-  const dead = silent.map(({ id }) => id).filter((id) => changes.deployed.includes(id) && !isAlive(id));
-  return silent.map(({ id, problem }) => {
+  const diskOf = (id: number) => (situation.kind === 'live' ? missingDiskOf(situation.view, id) : undefined);
+  const dead = silent.map(({ id }) => id).filter((id) => changes.deployed.includes(id) && !isAlive(id) && !diskOf(id));
+  return silent.map((machine) => {
+    const { id } = machine;
+    const disk = diskOf(id);
+    const problem = disk === undefined ? machine.problem : diskSentence(machine, disk);
     const end =
       id === dead.at(-1)
         ? `; ${lostAdvice(machines, dead, situation.kind === 'live' ? situation.view.members : [])}`
