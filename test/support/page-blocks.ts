@@ -12,9 +12,14 @@ export function blockIn(path: string, heading: string, language = 'console'): st
 /** As blockIn(), but all of them. */
 export function blocksIn(path: string, heading: string, language = 'console'): string[] {
   const page = readFileSync(join(import.meta.dirname, '../../docs', path), 'utf8');
-  const section = page.split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
-  const blocks = section.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, 'gm'));
-  return [...blocks].map(([, block = '']) => block.replaceAll(/^\$ /gm, ''));
+  const blocks: string[] = [];
+  let section: string | undefined;
+  // a block is matched whole, so that a comment of a script in it is not taken for a heading
+  for (const [, title, kind, block = ''] of page.matchAll(/^#+ (.*)$|^```(\w*)\n([^]*?)^```$/gm)) {
+    section = title ?? section;
+    if (section === heading && kind === language) blocks.push(block.replaceAll(/^\$ /gm, ''));
+  }
+  return blocks;
 }
 
 /** npx would take a second to find the program, and ask the registry if it does not. @param directory of the app or checkout */
