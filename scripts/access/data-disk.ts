@@ -24,7 +24,7 @@ const script = String.raw`
   systemctl show docker.service --property=LoadState,Requires,BindsTo </dev/null 2>/dev/null
   mounted=$(cat /proc/self/mounts | grep -vE '^(overlay|nsfs) ' | cut -d ' ' -f 2)
   printf '%s\n' "$mounted" | sed 's/^/mounted=/'
-  { cat /etc/fstab | sed -n 's|^[[:space:]]*[^#[:space:]][^[:space:]]*[[:space:]]*\(/[^[:space:]]*\).*|\1|p'
+  { cat /etc/fstab | sed -n 's|^[[:space:]]*[^#[:space:]][^[:space:]]*[[:space:]]\{1,\}\(/[^[:space:]]*\).*|\1|p'
     cat /etc/systemd/system/*.mount | sed -n 's/^Where *= *//p'
   } 2>/dev/null | sed 's|\(.\)/$|\1|' | grep -vxF "$mounted" | sed 's/^/missing=/' | grep . &&
     [ -z "$directory" ] && directory=$(timeout 5 docker info --format '{{.DockerRootDir}}' </dev/null 2>/dev/null)

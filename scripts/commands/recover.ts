@@ -50,6 +50,7 @@ export async function run(): Promise<number> {
     const view = await readExistingCluster(live);
     const surveyed = await survey(live, view);
     for (const line of describeSurvey(surveyed)) report.note(line);
+    for (const line of surveyed.missingDisks ?? []) report.note(`warning: ${line}`);
     const plan = planRecovery(surveyed, given === undefined ? undefined : pickNode(surveyed.servers, given));
     if (plan.kind === 'stop') throw new UserError(plan.reason);
     await refuseDemotedArchive(live, plan.chosen.container, report);

@@ -75,6 +75,11 @@ export function diskSentences(machines: readonly Machine[], disks: readonly Miss
 export function diskSentence(machine: Machine, { mountPoint, isRequired }: MissingDisk): string {
   const effect = isRequired
     ? `so Docker does not start there. The server's data may be whole on that disk; attach it, and see "${loginCommand(machine)} systemctl status ${mountPoint}"`
-    : "so Docker writes to the disk beneath, and does not see the server's data on that one; stop Docker there, mount the disk, and start Docker again";
-  return `${machineName(machine)} has no disk mounted at ${mountPoint}, ${effect} (docs/guide/data-disk.md#if-the-disk-is-missing)`;
+    : // A server with older data has forgotten its votes and the writes that it has confirmed.
+      'so Docker writes to the disk beneath. If the server has worked without that mount, do not mount it, because any data on it is older; ' +
+      'delete its line in /etc/fstab or its mount unit. Otherwise stop Docker there, mount the disk, and start Docker again';
+  return (
+    `${machineName(machine)} has no disk mounted at ${mountPoint}, ${effect}. ` +
+    'If the disk with the data cannot come back, mark the machine lost (docs/guide/data-disk.md#if-the-disk-is-missing)'
+  );
 }

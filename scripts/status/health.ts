@@ -176,8 +176,9 @@ function nodeProblems(view: ClusterView, node: NodeView, follows = false): strin
 function processProblem(view: ClusterView, node: NodeView): string | undefined {
   const { container, docker, postgres, entryPoint } = node;
   const since = sincePhrase(view, node);
-  // Any other advice would have the server copy the data onto the root disk.
-  if (missingDiskOf(view, node.id) !== undefined)
+  // Any other advice would have such a server copy the data onto the root disk.
+  const seemsEmpty = node.unreachable === true || docker.status === 'missing' || isLost(node) || hasEmptyVolume(node);
+  if (seemsEmpty && missingDiskOf(view, node.id) !== undefined)
     return `it is down${since}, and its machine lacks the disk for its data`;
   if (node.unreachable === true) return unreachableProblem(view, node, since);
   const program = dockerFor(view, node.id);

@@ -51,6 +51,8 @@ export interface Survey {
   readonly machines?: readonly MachineView[];
   /** The container of a leader that is followed, and whose machine cannot be asked. @default - there is none */
   readonly followed?: string | undefined;
+  /** Cause and fix for each machine that lacks its disk, which may have the newest data. @default - none is known */
+  readonly missingDisks?: readonly string[];
 }
 
 export type RecoverPlan =

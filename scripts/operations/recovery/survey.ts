@@ -13,6 +13,7 @@ import { openWatch } from '../../access/read.js';
 import { isReportReplica, leaderOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { intactVoters, isAlone, type Leader, type Position, type Survey, type Surveyed } from './recover-plan.js';
 import { isUnanswered } from '../../access/docker-errors.js';
+import { whyDisksMissing } from '../machines/disk-checks.js';
 import { ofNode, runIn } from '../../access/image/client.js';
 import { postgresCommands } from '../../access/ask-server.js';
 
@@ -33,7 +34,11 @@ const isFull = /too many clients|connection slots are reserved/;
 
 /** Read-only. */
 export async function survey(live: Live, first: ClusterView): Promise<Survey> {
-  const { volumes } = await answeringObjects(live.prefix, live.docker);
+  const silent = first.nodes.filter(({ postgres }) => !postgres.accepting).map(({ id }) => id);
+  const [{ volumes }, disks] = await Promise.all([
+    answeringObjects(live.prefix, live.docker),
+    whyDisksMissing(live.docker, silent),
+  ]);
   const servers = await Promise.all(first.nodes.map(async (node) => surveyOne(live, node, volumes)));
   const serving = await findServing(live, servers);
   const remembered = (live.secrets?.members ?? []).filter((id) => !isReportReplica(first, id));
@@ -49,6 +54,7 @@ export async function survey(live: Live, first: ClusterView): Promise<Survey> {
     leader: serving ?? leaderIn(view),
     waited: limit > 0,
     servers,
+    ...(disks.size > 0 && { missingDisks: [...disks.values()] }),
     ...(first.machines && { machines: first.machines, followed: unaskedLeader(view)?.container }),
   };
 }

@@ -8,6 +8,7 @@ import { expectAnswering } from '../../../../scripts/operations/checks/expect-ma
 import { admit } from '../../../../scripts/operations/entry/enter.js';
 import { checkMachines } from '../../../../scripts/operations/machines/preflight.js';
 import { reinit } from '../../../../scripts/operations/members/reinit.js';
+import { survey } from '../../../../scripts/operations/recovery/survey.js';
 import { silenceSentences } from '../../../../scripts/plan/machines.js';
 import { withDisksOfSilent } from '../../../../scripts/status/disks.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
@@ -34,7 +35,7 @@ interface Setup {
   readonly hasServer?: boolean;
 }
 
-function dockerWith(setup: Setup) {
+function dockerWith(setup: Setup, machines = threeMachines) {
   const { mounted = '/run', fstab = '', unit = '', requires = '', directory = data } = setup;
   const { isDockerDown = false, hasSystemd = true, hasServer = false } = setup;
   const programs = `
@@ -48,7 +49,7 @@ function dockerWith(setup: Setup) {
         *) echo '${unit}' ;;
       esac
     }`;
-  return dockerOver(threeMachines, ({ id }, command) => {
+  return dockerOver(machines, ({ id }, command) => {
     if (command.includes('/proc/self/mounts'))
       return id === 2 ? execFileSync('sh', { input: `${programs}\n${command.slice(3)}`, encoding: 'utf8' }) : '';
     if (id === 2 && isDockerDown) return undefined;
@@ -78,6 +79,7 @@ describe('a deploy', () => {
       'such a mount with a dash in its name',
       { mounted: '/mnt/my-disk', directory: '/mnt/my-disk/docker', requires: String.raw`"mnt-my\\x2ddisk.mount"` },
     ],
+    ['a swap device', { fstab: '/dev/vg/data none swap sw 0 0', directory: '/data/docker' }],
     ['a machine without systemd', { mounted: data, hasSystemd: false }],
   ])('says nothing about %s', async (_, setup) => {
     expect(await checked(setup)).toEqual({ refusals: [], unanswered: [], unchecked: [] });
@@ -132,6 +134,13 @@ describe('the status', () => {
     const { problems, remarks } = await statusWith(startedWithout, healthy);
     expect(problems).toEqual([]);
     expect(remarks).toContainEqual(expect.stringMatching(missing));
+    expect(remarks.join()).toMatch(/do not mount it, because any data on it is older; delete its line/);
+  });
+
+  it('still tells why a server is down whose container is there', async () => {
+    const docker = { status: 'exited', health: undefined, since: undefined, onNetwork: true };
+    const { problems } = await statusWith(startedWithout, withNode(withoutServer, 2, { docker }));
+    expect(problems).toContainEqual(expect.stringContaining('the container is exited'));
   });
 
   it('does not advise a new cluster if no server is found', async () => {
@@ -158,6 +167,17 @@ describe('a machine without its disk', () => {
     const sentences = silenceSentences(input as unknown as Parameters<typeof silenceSentences>[0]).join();
     expect(sentences).toMatch(missing);
     expect(sentences).not.toContain('gone for good');
+  });
+
+  it('stops no deploy once it is marked lost', async () => {
+    const machines = threeMachines.map((one) => (one.id === 2 ? { ...one, state: 'lost' as const } : one));
+    await expect(admit('deploy', prefix, dockerWith(startedWithout, machines))).resolves.toBeUndefined();
+  });
+
+  it('is named before the operator chooses the server to recover from', async () => {
+    const view = [1, 2, 3].reduce((rest, id) => withSilentMachine(rest, id), healthy);
+    const { missingDisks } = await survey({ prefix, docker: dockerWith(heldBack) } as Live, view);
+    expect(missingDisks).toEqual([expect.stringMatching(missing)]);
   });
 
   it('stops a reinit of its server', async () => {
