@@ -2,6 +2,7 @@
 import type { Benchmark } from '../kit.js';
 import { bucket } from './bucket.js';
 import { clone } from './clone.js';
+import { commands } from './commands.js';
 import { loads } from './loads.js';
 import { majorUpgrade } from './major-upgrade.js';
 import { outage } from './outage.js';
@@ -21,6 +22,7 @@ export const benchmarks: readonly Benchmark[] = [
   timeline,
   loads,
   release,
+  commands,
   clone,
   restore,
   bucket,
