@@ -121,7 +121,10 @@ function folderOrder(parent, order) {
   };
 }
 
-const transports = ['scripts/access/transport.ts', 'scripts/access/ssh-{master,reach,transport,tunnel}.ts'];
+const transports = [
+  'scripts/access/{engine-api,transport}.ts',
+  'scripts/access/ssh-{master,reach,transport,tunnel}.ts',
+];
 
 export default tseslint.config(
   { ignores: ['node_modules/', 'dist/', 'cdktf.out/', '.pgraft/', '.gen/', 'test/cluster/clients/programs/'] },

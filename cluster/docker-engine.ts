@@ -23,17 +23,40 @@ export interface DockerEngine {
  * configuration, which docker reports itself.
  */
 export function chosenEngine(env: Environment = process.env): DockerEngine | undefined {
-  const { DOCKER_HOST: host, DOCKER_CONTEXT: named } = env;
+  const { DOCKER_HOST: host } = env;
   if (host) return { host, source: 'DOCKER_HOST' };
-  const directory = env['DOCKER_CONFIG'] || join(env['HOME'] ?? homedir(), '.docker');
-  const context = named || textOf(read(join(directory, 'config.json')), 'currentContext');
-  if (context === undefined || context === 'default') return undefined;
+  const [directory, context] = [configurationOf(env), contextOf(env)];
+  if (context === 'default') return undefined;
   const id = createHash('sha256').update(context).digest('hex');
   const meta = read(join(directory, 'contexts', 'meta', id, 'meta.json'));
   const address = textOf(objectOf(objectOf(meta, 'Endpoints'), 'docker'), 'Host');
   if (address === undefined) return undefined;
   const certificates = join(directory, 'contexts', 'tls', id, 'docker');
   return { host: address, source: `the docker context ${context}`, ...(existsSync(certificates) && { certificates }) };
+}
+
+/** With one of these, docker does more than to speak plain HTTP in the engine's own version. */
+const protocolVariables = ['DOCKER_TLS', 'DOCKER_TLS_VERIFY', 'DOCKER_API_VERSION', 'DOCKER_CUSTOM_HEADERS'];
+
+/** The path of the Unix socket that docker would use. Undefined for any other way, and in case of doubt. */
+export function engineSocket(env: Environment): string | undefined {
+  if (protocolVariables.some((name) => env[name])) return undefined;
+  // the versions of docker disagree about which of the two wins
+  if (env['DOCKER_HOST'] && env['DOCKER_CONTEXT']) return undefined;
+  const engine = chosenEngine(env);
+  if (engine === undefined && contextOf(env) !== 'default') return undefined;
+  if (engine?.certificates !== undefined) return undefined;
+  return /^unix:\/\/(\/.+)$/.exec(engine?.host ?? defaultHost)?.[1];
+}
+
+function configurationOf(env: Environment): string {
+  return env['DOCKER_CONFIG'] || join(env['HOME'] ?? homedir(), '.docker');
+}
+
+function contextOf(env: Environment): string {
+  return (
+    env['DOCKER_CONTEXT'] || (textOf(read(join(configurationOf(env), 'config.json')), 'currentContext') ?? 'default')
+  );
 }
 
 /**

@@ -19,6 +19,9 @@ export interface DockerOutcome extends Outcome {
   readonly failure?: 'absent' | 'stopped' | 'unanswered';
 }
 
+/** docker exec exits silently with this code if the engine went away or did not record the command's exit code. */
+export const unknownExitCode = 255;
+
 export function isUnanswered({ failure, timedOut }: DockerOutcome): boolean {
   return failure === 'unanswered' || timedOut === true;
 }

@@ -17,6 +17,7 @@ import {
   engineProblem,
   failureOf,
   silence,
+  unknownExitCode,
   UnreachableError,
   type DockerOutcome,
 } from './docker-errors.js';
@@ -42,9 +43,6 @@ export interface Build {
 
 /** Milliseconds. */
 const deadlines = { query: 10_000, change: 60_000, build: 1_200_000, overSsh: 5_000 };
-
-/** docker exec exits silently with this code if the engine went away or did not record the command's exit code. */
-const unknownExitCode = 255;
 
 /** How many of the last lines of standard error go into the error message of a long command. */
 const errorLines = 4;

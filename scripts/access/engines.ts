@@ -1,6 +1,7 @@
 /** Which engines a cluster runs on, and which of them has what. Nothing else decides that. */
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { isActive, isLost, machineIdOf, machineName, type Machine } from '../../cluster/hosts.js';
+import { apiTransport } from './api-transport.js';
 import { declaredMachines } from './declared-machines.js';
 import { Engine } from './engine.js';
 import { absentTransport, sshTransport } from './ssh-transport.js';
@@ -26,7 +27,7 @@ export function openEngines(engine?: Engine): Engines {
 
 /** The engine of this machine, whether or not the cluster runs on it. */
 export function localEngine(): Engine {
-  return new Engine('Docker', localTransport());
+  return new Engine('Docker', apiTransport(localTransport()));
 }
 
 /** Nothing is started before an engine is used. @param machines undefined for a cluster on the local engine */

@@ -1,9 +1,10 @@
-/** The way to the engine of a machine in `hosts`: the local docker CLI, on a socket that SSH forwards. */
+/** The way to the engine of a machine in `hosts`: a socket that SSH forwards. */
 import { Socket } from 'node:net';
 import { versionFix } from '../../base/docker.mjs';
 import { addressOf } from '../../cluster/endpoints.js';
 import { machineName, type Machine } from '../../cluster/hosts.js';
 import { $, outcomeOf } from '../lib/shell.js';
+import { apiTransport } from './api-transport.js';
 import { engineProblem, UnreachableError } from './docker-errors.js';
 import { loginCommand } from './ssh-command.js';
 import { dockerSocket, tunnelTo, type Tunnel } from './ssh-tunnel.js';
@@ -67,5 +68,6 @@ export function absentTransport(problem: string): Transport {
 
 function transportAt(socket: string): Transport {
   const kept = Object.entries(process.env).filter(([name]) => !ofOtherEngines.includes(name));
-  return localTransport($, { ...Object.fromEntries(kept), DOCKER_HOST: `unix://${socket}` });
+  const env = { ...Object.fromEntries(kept), DOCKER_HOST: `unix://${socket}` };
+  return apiTransport(localTransport($, env), env);
 }

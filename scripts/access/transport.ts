@@ -1,4 +1,4 @@
-/** The way to an engine and its machine. No other module starts `docker`, and only those for SSH open connections too. */
+/** The way to an engine and its machine. No other module starts `docker`, and only those for SSH and the Engine API open connections too. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
 import { ignoredContext } from '../../cluster/docker-engine.js';

@@ -24,6 +24,13 @@ export interface Cancellation {
 /** Never aborts. */
 export const noCancellation: Cancellation = { end: new AbortController().signal, insist: new AbortController().signal };
 
+let cancellable = 0;
+
+/** Whether withCancellation() is under way, so that Ctrl-C does not end this process. */
+export function isCancellable(): boolean {
+  return cancellable > 0;
+}
+
 /** Run `work` with termination signals turned into a Cancellation. */
 export async function withCancellation<T>(
   work: (cancellation: Cancellation) => Promise<T>,
@@ -40,9 +47,11 @@ export async function withCancellation<T>(
     } else if (now() - first >= duplicateWindow) insist.abort(new InterruptedError(name, 'interrupted'));
   };
   for (const name of stopSignals) source.on(name, listener);
+  cancellable += 1;
   try {
     return await work({ end: end.signal, insist: insist.signal });
   } finally {
+    cancellable -= 1;
     for (const name of stopSignals) source.off(name, listener);
   }
 }

@@ -1,16 +1,18 @@
 /** The access layer tells failures apart by docker's words, so they are checked against the real one. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { apiTransport } from '../../scripts/access/api-transport.js';
 import { UnreachableError } from '../../scripts/access/docker-errors.js';
 import { openDocker } from '../../scripts/access/docker.js';
 import { Engine } from '../../scripts/access/engine.js';
 import { localTransport } from '../../scripts/access/transport.js';
-import { $ } from '../../scripts/lib/shell.js';
+import { $, type Ended } from '../../scripts/lib/shell.js';
 import { EngineRelay } from '../support/engine-relay.js';
 import { ensureImage } from '../support/image.js';
 import { docker } from '../support/shell.js';
 
 const container = `pgtest-engine-${process.pid}`;
 const missing = `${container}-missing`;
+const label = `pgtest.engine=${container}`;
 const scripts = openDocker();
 const engine = scripts.engineOf(container);
 const failureIn = async (name: string, ...command: string[]) => {
@@ -20,10 +22,53 @@ const failureIn = async (name: string, ...command: string[]) => {
 
 beforeAll(async () => {
   const idle = ['--network', 'none', '--no-healthcheck', '--entrypoint', 'sleep', ensureImage(), '300'];
-  await docker('run', '--detach', '--name', container, ...idle);
+  for (const kind of ['volume', 'network']) await docker(kind, 'create', '--label', label, container);
+  await docker('run', '--detach', '--name', container, '--label', label, ...idle);
 });
 afterAll(async () => {
   await docker('rm', '--force', '--volumes', container);
+  for (const kind of ['volume', 'network']) await docker(kind, 'rm', container);
+});
+
+describe('the Engine API', () => {
+  const withoutDocker = apiTransport({ ...localTransport(), run: () => Promise.reject(new Error('docker was run')) });
+  const printed = ({ exitCode, stdout, stderr }: Ended) => ({ exitCode, stdout, stderr });
+  const both = async (args: readonly string[], input?: string) =>
+    Promise.all(
+      [withoutDocker, localTransport()].map(async (way) => printed(await way.run(args, { deadline: 30_000, input }))),
+    );
+  const own = ['--filter', `label=${label}`];
+  const labels = '{{.Label "pgtest.engine"}}\t{{.Label "none"}}';
+  const exec = ['exec', '--interactive', container];
+
+  it.each([
+    ['ps', '--all', ...own, '--format', `{{.ID}}\t{{.Names}}\t{{.State}}\t{{.Image}}\t${labels}`],
+    ['ps', ...own, '--filter', 'label=none', '--quiet'],
+    ['ps', '--filter', `name=^/?${container}$`, '--quiet'],
+    ['container', 'ls', '--all', '--quiet', '--no-trunc', ...own],
+    ['volume', 'ls', '--quiet', ...own],
+    ['volume', 'ls', '--filter', `name=${container}`, '--format', `{{.Name}}\t${labels}`],
+    ['volume', 'ls', '--quiet', '--filter', `name=${missing}`],
+    ['network', 'ls', '--no-trunc', ...own, '--format', `{{.Name}}\t{{.ID}}\t${labels}`],
+    [...exec, 'sh', '-c', 'cat; echo größe; echo why >&2; exit 3'],
+    [...exec, 'no-such-program'],
+  ])('answers as docker does to %s %s %s %s', async (...args) => {
+    const [ours, dockers] = await both(args);
+    expect(ours).toEqual(dockers);
+  });
+
+  it('describes a container as docker does', async () => {
+    const [ours, dockers] = await both(['container', 'inspect', container]);
+    // a docker that is older than the engine gets further fields
+    const [{ Id, Name, State }] = JSON.parse(dockers?.stdout ?? '') as [Record<string, unknown>];
+    expect(JSON.parse(ours?.stdout ?? '')).toMatchObject([{ Id, Name, State }]);
+  });
+
+  it('carries more input and output than a socket holds', async () => {
+    const input = 'größe\n'.repeat(300_000);
+    const { exitCode, stdout } = await withoutDocker.run([...exec, 'cat'], { deadline: 30_000, input });
+    expect([exitCode, stdout === input]).toEqual([0, true]);
+  });
 });
 
 describe('an engine', () => {
@@ -49,7 +94,8 @@ describe('an engine', () => {
   it('that is gone has no absent objects', async () => {
     const relay = await EngineRelay.open();
     relay.close();
-    const gone = new Engine('Docker', localTransport($({ env: { ...process.env, ...relay.environment } })));
+    const env = { ...process.env, ...relay.environment };
+    const gone = new Engine('Docker', apiTransport(localTransport($, env), env));
     await expect(gone.inspect([missing])).rejects.toThrow(UnreachableError);
     await expect(gone.hasVolume(missing)).rejects.toThrow(UnreachableError);
     await expect(gone.remove('volume', [missing])).rejects.toThrow(UnreachableError);

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { OwnApp } from '../support/own-app.js';
 import { failureOf, rulesFor } from '../support/rules.js';
 import { docker, mustRun } from '../support/shell.js';
+import { throughDocker } from '../support/through-docker.js';
 
 describe('a server whose data uses its packages, libraries and limits', () => {
   let app: OwnApp;
@@ -86,9 +87,11 @@ describe('a server whose data uses its packages, libraries and limits', () => {
     mkdirSync(directory);
     writeFileSync(join(directory, 'docker'), `#!/bin/sh\n${slow}\nexec '${real}' "$@"\n`, { mode: 0o755 });
     rmSync(join(app.directory, '.pgraft'), { recursive: true });
-    const [before, path] = [await app.servers(), app.env['PATH']];
-    app.env['PATH'] = `${directory}:${path ?? ''}`;
-    const deployed = await deploy({ sharedMemory: 300 }).finally(() => (app.env['PATH'] = path));
+    const [before, { PATH, DOCKER_API_VERSION }] = [await app.servers(), app.env];
+    Object.assign(app.env, await throughDocker(), { PATH: `${directory}:${PATH ?? ''}` });
+    const deployed = await deploy({ sharedMemory: 300 }).finally(() =>
+      Object.assign(app.env, { PATH, DOCKER_API_VERSION }),
+    );
     expect(deployed.status, deployed.output).toBe(0);
     expect(await app.servers()).not.toEqual(before);
     expect(readFileSync(asked, 'utf8')).toBe('asked\n');

@@ -10,6 +10,7 @@ import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { docker, mustRun, type Ended } from '../support/shell.js';
 import { openTerminal } from '../support/terminal.js';
+import { throughDocker } from '../support/through-docker.js';
 
 const rebuilt = 'a Terraform state is made of what runs';
 
@@ -31,13 +32,13 @@ describe('a cluster whose size was given by a flag', () => {
     loseFolder();
     cpSync(inProject('old-copy'), inProject('.pgraft'), { recursive: true });
   };
-  /** A PATH whose docker runs `instead` for the command with `words`. */
-  const pathWith = async (words: string, instead: string) => {
+  /** Variables with which docker runs `instead` for the command with `words`. */
+  const dockerWith = async (words: string, instead: string) => {
     const real = (await mustRun('sh', ['-c', 'command -v docker'])).stdout.trim();
     const script = `#!/bin/sh\ncase "$*" in *'${words}'*) ${instead};; esac\nexec '${real}' "$@"\n`;
     mkdirSync(inProject('bin'), { recursive: true });
     writeFileSync(inProject('bin/docker'), script, { mode: 0o755 });
-    return [inProject('bin'), process.env['PATH']].join(delimiter);
+    return { ...(await throughDocker()), PATH: [inProject('bin'), process.env['PATH']].join(delimiter) };
   };
   const succeeded = ({ status, output }: Ended) => {
     expect(status, output).toBe(0);
@@ -129,13 +130,13 @@ describe('a cluster whose size was given by a flag', () => {
     const [paused, ended] = [inProject('paused'), inProject('ended')];
     // the step after the pause
     const stall = `touch '${paused}'; until test -e '${ended}'; do sleep 0.1; done; exit 1`;
-    const PATH = await pathWith('pgraft-node lower', stall);
+    const env = await dockerWith('pgraft-node lower', stall);
     const isEnabled = async () => project.sql('primary', 'select failover_enabled from pgraft_get_cluster_status()');
     const second = async () => project.start({ PGRAFT_HOME: inProject('second') });
 
     declare({ max_connections: 50 });
     let pid = 0;
-    const first = project.start({ PATH }, { started: (id) => (pid = id) });
+    const first = project.start(env, { started: (id) => (pid = id) });
     try {
       await eventually('the pause', () => existsSync(paused), Boolean, 180_000);
       expect(await isEnabled()).toBe('f');
@@ -173,8 +174,8 @@ describe('a cluster whose size was given by a flag', () => {
   });
 
   it('finishes without the folder a growth that has failed before the new server was a member', async () => {
-    const PATH = await pathWith('pgraft-node configure', 'exit 1');
-    const failed = await project.start({ PGRAFT_NODES: '2', PATH });
+    const env = await dockerWith('pgraft-node configure', 'exit 1');
+    const failed = await project.start({ PGRAFT_NODES: '2', ...env });
     expect(failed.output).toContain(`${project.container('replica1')}, pgraft-node configure`);
     loseFolder();
     expect(succeeded(await project.start({ PGRAFT_NODES: '2' }))).toContain('2 of 2 servers up');

@@ -42,7 +42,9 @@ describe('main.ts', () => {
     const [programs, asked] = [join(outdir, 'programs'), join(outdir, 'asked')];
     mkdirSync(programs);
     writeFileSync(join(programs, 'docker'), `#!/bin/sh\ntouch '${asked}'\n`, { mode: 0o755 });
-    expect(run({ PGRAFT_MEMORY: '512', PATH: `${programs}:${process.env['PATH'] ?? ''}` }).status).toBe(0);
+    // without a socket, every request is left to docker
+    const engine = { DOCKER_HOST: `unix://${outdir}/no-engine.sock`, PATH: `${programs}:${process.env['PATH'] ?? ''}` };
+    expect(run({ PGRAFT_MEMORY: '512', ...engine }).status).toBe(0);
     expect(existsSync(asked)).toBe(false);
   });
 

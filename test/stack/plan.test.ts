@@ -46,6 +46,7 @@ describe('npm run plan', () => {
       env: {
         HOME: process.env['HOME'],
         PATH: `${directory}:${process.env['PATH'] ?? ''}`,
+        DOCKER_HOST: `unix://${directory}/no-engine.sock`,
         PLANS: directory,
         PGRAFT_PREFIX: prefix,
         PGRAFT_NODES: String(after.nodes),

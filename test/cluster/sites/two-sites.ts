@@ -9,6 +9,7 @@ import { major } from '../../support/postgres-version.js';
 import { readUrl } from '../../support/primary-connection.js';
 import { S3Store } from '../../support/s3-store.js';
 import { docker, mustRun, run, type Ended } from '../../support/shell.js';
+import { throughDocker } from '../../support/through-docker.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { findLost, rangesQuery, type Range } from '../../support/write-record.js';
 import { writeWalUntilStop } from './wal-writer.js';
@@ -121,7 +122,8 @@ export class TwoSites {
     mkdirSync(directory, { recursive: true });
     writeFileSync(join(directory, 'docker'), killer(real), { mode: 0o755 });
     const group = join(directory, 'group');
-    const env = { PATH: [directory, this.app.env['PATH']].join(delimiter), KILL_AFTER: pattern, KILL_GROUP: group };
+    const PATH = [directory, this.app.env['PATH']].join(delimiter);
+    const env = { ...(await throughDocker()), PATH, KILL_AFTER: pattern, KILL_GROUP: group };
     const started = (pid: number) => {
       writeFileSync(group, String(pid));
     };

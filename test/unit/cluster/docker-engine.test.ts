@@ -3,7 +3,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { chosenEngine, engineVariables, ignoredContext, unreachable } from '../../../cluster/docker-engine.js';
+import {
+  chosenEngine,
+  engineSocket,
+  engineVariables,
+  ignoredContext,
+  unreachable,
+} from '../../../cluster/docker-engine.js';
 
 const colima = 'unix:///home/me/.colima/default/docker.sock';
 
@@ -21,6 +27,23 @@ describe('the Docker engine', () => {
   });
   afterEach(() => {
     rmSync(home, { recursive: true });
+  });
+
+  it('has a socket only if docker certainly speaks plain HTTP to that', () => {
+    const socketWith = (variables: NodeJS.ProcessEnv) => engineSocket({ HOME: home, ...variables });
+    expect(socketWith({})).toBe('/var/run/docker.sock');
+    expect(socketWith({ DOCKER_HOST: 'unix:///own.sock', DOCKER_CONTEXT: '' })).toBe('/own.sock');
+    writeFileSync(join(home, '.docker', 'config.json'), '{"currentContext": "colima"}');
+    expect(socketWith({})).toBe('/home/me/.colima/default/docker.sock');
+    for (const variables of [
+      { DOCKER_CONTEXT: 'far' },
+      { DOCKER_CONTEXT: 'missing' },
+      { DOCKER_HOST: 'tcp://127.0.0.1:2376' },
+      { DOCKER_HOST: 'unix:///own.sock', DOCKER_CONTEXT: 'colima' },
+      { DOCKER_TLS_VERIFY: '1' },
+      { DOCKER_API_VERSION: '1.41' },
+    ])
+      expect(socketWith(variables), JSON.stringify(variables)).toBeUndefined();
   });
 
   it('is that of the context in use', () => {
