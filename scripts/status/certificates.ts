@@ -14,17 +14,21 @@ import type { TlsView, Deviation } from '../access/view-details.js';
 /** Milliseconds for each step. */
 const deadline = 5_000;
 
-/** Undefined without TLS. */
+/** Undefined without TLS. @param others readers that count the clients, and so have to end before this connects */
 export async function readTlsView(
   docker: Docker,
   { poolers = [] }: Pick<ClusterObjects, 'poolers'>,
   view: ClusterView,
+  others?: Promise<unknown>,
 ): Promise<TlsView | undefined> {
   const servers = view.nodes.filter(({ postgres }) => postgres.accepting);
   const endpoints = servers.flatMap(({ endpoint }) => endpoint ?? []);
+  // mayHaveTls() connects only without hosts
+  if (docker.machines === undefined) await others;
   if (!(await mayHaveTls(view.prefix, docker, endpoints))) return undefined;
   const { state } = await findTls(view.prefix, docker, { servers: servers.map((one) => one.container), deadline });
   if (!isInForce(state)) return undefined;
+  await others;
   // one that does not work is reported as that
   const works = (name: string) => view.poolers?.some((one) => one.container === name && one.to.length > 0) === true;
   const asked = [

@@ -56,13 +56,15 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const poolers = asksAgain ? await readPoolers(docker, objects, poolersDeadlines.slow) : quickly;
   // the poolers and the exporter need a primary, which makes their logins
   const view = isPassive ? await withRecordsIfFollowing(docker, cluster) : { ...cluster, poolers };
-  const [exporters, lostServers, details] = await Promise.all([
+  const others = Promise.all([
     readExporters(docker, isPassive ? {} : objects, view),
     readLostServers(docker, objects, view),
     readDetails(live, view, { ...objects, holders }),
   ]);
-  // last, because its connections would count among those of the clients
-  const tls = await readTlsView(docker, objects, view);
+  const [[exporters, lostServers, details], tls] = await Promise.all([
+    others,
+    readTlsView(docker, objects, view, others),
+  ]);
   const unchecked = [...(view.unchecked ?? []), ...(details.unchecked ?? [])];
   return { ...view, ...exporters, ...(lostServers.length > 0 && { lostServers }), ...details, unchecked, tls };
 }
