@@ -49,6 +49,12 @@ export async function sendToServers(
   }
 }
 
+/** All at once, for a state that the servers have already: no standby connects again. */
+export async function resendToServers(servers: readonly string[], state: TlsState, docker: Docker): Promise<void> {
+  const outcomes = await Promise.allSettled(servers.map(async (server) => sendToServers([server], state, docker)));
+  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+}
+
 /** Gives companions what the servers have now. Call it before `configure`, so that they serve nobody without. */
 export async function sendCompanionTls(
   companion: Companion,

@@ -15,6 +15,7 @@ import type { Report } from '../../lib/report.js';
 import { readSecrets, secretsPath } from '../../state/secrets.js';
 import {
   readTls,
+  serverLines,
   signerOf,
   stageOf,
   stages,
@@ -30,7 +31,7 @@ import { copyTls } from '../../access/server-tls.js';
 import type { ClusterView } from '../../access/view.js';
 import { issueCertificate } from './issue.js';
 import { newestAuthority, type Archives } from './newest-authority.js';
-import { sendToCompanions, sendToServers, type SendTools } from '../shared/send-tls.js';
+import { resendToServers, sendToCompanions, sendToServers, type SendTools } from '../shared/send-tls.js';
 import { usersIdentity } from './users-certificate.js';
 
 export interface TlsTools extends SendTools {
@@ -144,7 +145,8 @@ export async function applyTls(cluster: HookCluster, tools: TlsTools): Promise<T
     state = await report.step(titles[stage] ?? '', async (progress) => {
       // a standby that cannot stream any more must stay the only one
       const afterEach = from === to ? undefined : async () => awaitHealth(tools, progress);
-      return spread(next, { prefix, servers, afterEach }, tools);
+      const isRepeated = machines !== undefined && present !== undefined && serverLines(present) === serverLines(next);
+      return spread(next, { prefix, servers, afterEach, isRepeated }, tools);
     });
     if (stage === to) return state;
   }
@@ -187,6 +189,8 @@ interface Recipients {
   readonly servers: readonly string[];
   /** Some servers are left out, so former CAs stay trusted. @default false */
   readonly isPartial?: boolean;
+  /** The servers of `hosts` have this state, unless one has lost it or missed its certificate. @default false */
+  readonly isRepeated?: boolean;
   /** Awaited after each server. */
   readonly afterEach?: (() => Promise<void>) | undefined;
 }
@@ -199,14 +203,15 @@ interface Recipients {
  */
 export async function spread(
   state: TlsState,
-  { prefix, servers, isPartial = false, afterEach }: Recipients,
+  { prefix, servers, isPartial = false, isRepeated = false, afterEach }: Recipients,
   tools: SendTools,
 ): Promise<TlsState> {
   // first: the only copy of a CA's key must never be on a server that can be lost. `off` is true only afterwards
   if (state.links !== 'off') writeTls(prefix, state);
   const objects = await answeringObjects(prefix, tools.docker);
   await sendToCompanions(objects, state, tools);
-  await sendToServers(servers, state, tools.docker, afterEach);
+  if (isRepeated) await resendToServers(servers, state, tools.docker);
+  else await sendToServers(servers, state, tools.docker, afterEach);
   const settled = isPartial ? state : { ...state, formerAuthorities: undefined };
   if (settled.formerAuthorities !== state.formerAuthorities) await sendToCompanions(objects, settled, tools);
   writeTls(prefix, settled);

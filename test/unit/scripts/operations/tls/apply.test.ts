@@ -15,7 +15,7 @@ import { sendSecrets } from '../../../../../scripts/operations/shared/node-comma
 import { writeArchives } from '../../../../../scripts/state/archives.js';
 import { askStore } from '../../../../../scripts/operations/backups/restore-data.js';
 import { authorityLines } from '../../../../../scripts/operations/backups/stored-authority.js';
-import { adoptTls, sendTlsAtOnce } from '../../../../../scripts/operations/tls/apply.js';
+import { adoptTls, applyTls, sendTlsAtOnce } from '../../../../../scripts/operations/tls/apply.js';
 import { rotateTls } from '../../../../../scripts/operations/tls/rotate.js';
 import { checkSettings } from '../../../../../cluster/settings/checks.js';
 import { issued, writeIdentity } from '../../../../support/certificates.js';
@@ -275,5 +275,29 @@ describe('with TLS', () => {
     await expect(rotate()).rejects.toThrow('replace the files that tls names');
     await world.deploy({});
     await expect(rotate()).rejects.toThrow('has no TLS');
+  });
+});
+
+describe('the servers of hosts', () => {
+  it('get the state that they have all at once, and a new certificate one after the other', async () => {
+    const hosts = { 1: 'root@192.0.2.1', 2: 'root@192.0.2.2', 3: 'root@192.0.2.3' };
+    newHome();
+    world = new World(false);
+    await world.deploy({ hosts });
+    const mostAtOnce = async (settings: Readonly<Record<string, unknown>>) => {
+      let [running, most] = [0, 0];
+      const exec: typeof world.docker.exec = async (container, command, options) => {
+        if (command.join(' ') === 'pgraft-node tls') {
+          most = Math.max(most, ++running);
+          await new Promise(setImmediate);
+          running -= 1;
+        }
+        return world.docker.exec(container, command, options);
+      };
+      await applyTls(declared(settings), { ...world.tools, docker: { ...world.docker, exec } });
+      return most;
+    };
+    expect(await mostAtOnce({ hosts })).toBe(3);
+    expect(await mostAtOnce({ hosts: { ...hosts, 3: 'root@192.0.2.4' } })).toBe(1);
   });
 });
