@@ -44,6 +44,8 @@ const reading = [
   'demotion check',
   'console',
   'backends',
+  // it writes a file that no reading has
+  'settings',
 ];
 
 function commandOf(program: 'node' | Companion, words: readonly string[]): Command {
