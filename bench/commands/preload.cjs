@@ -4,6 +4,7 @@
  */
 const { ChildProcess } = require('node:child_process');
 const { appendFileSync } = require('node:fs');
+const { performance } = require('node:perf_hooks');
 
 /** @param {import('./spans.js').Span['kind']} kind @param {number} from */
 function note(kind, from) {

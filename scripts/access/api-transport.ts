@@ -10,6 +10,8 @@ import { apiCommandFor } from './api-commands.js';
 import { EngineApi } from './engine-api.js';
 import type { RunOptions, Transport } from './transport.js';
 
+const late = new Error('the deadline has passed');
+
 /**
  * A request that fails before it has changed anything is repeated by `docker`, so every error is in docker's words.
  *
@@ -30,16 +32,14 @@ export function apiTransport(docker: Transport, env: NodeJS.ProcessEnv = process
       const stop = () => {
         ending.abort();
       };
-      let isLate = false;
       const timer = setTimeout(() => {
-        isLate = true;
-        stop();
+        ending.abort(late);
       }, deadline);
       end?.addEventListener('abort', stop);
       const printed = await command(new EngineApi(socket, ending.signal), input).catch(() => undefined);
       clearTimeout(timer);
       end?.removeEventListener('abort', stop);
-      const duration = isLate ? deadline : performance.now() - begin;
+      const duration = ending.signal.reason === late ? deadline : performance.now() - begin;
       if (ending.signal.aborted) return killed(printed?.stdout ?? '', duration);
       if (printed !== undefined) return { ...printed, signal: null, duration };
       // an inspection may still be waiting for its other containers

@@ -133,7 +133,12 @@ describe('a command in a container', () => {
 
   it.each([
     ['the connection ends at its start', () => (onStart = (socket) => socket.destroy())],
-    ['its output ends within a piece', () => printing(frame(1, text).subarray(0, -1))],
+    [
+      'its output ends within a piece',
+      () => {
+        printing(frame(1, text).subarray(0, -1));
+      },
+    ],
     ['it still runs when its output ends', () => (answers['/exec/one/json'] = { Running: true, ExitCode: 0 })],
     ['it has no status', () => (answers['/exec/one/json'] = { Running: false, ExitCode: null })],
     ['the engine does not tell its status', () => (answers = { '/containers/server/exec': { Id: 'one' } })],
