@@ -79,7 +79,7 @@ log_size() {
 # of another version is refused, and stays as it is. The time in the name tells `logs` which container wrote a file.
 start_log_copy() {
   [[ -z "$(other_version "$volume_dir")" ]] || return 0
-  perl "$node_library/log-copy.pl" "$log_file" "$1" "$log_copy_dir" "$(date -u +%Y%m%d%H%M%S%3N)" \
+  perl "$node_library/lib/log-copy.pl" "$log_file" "$1" "$log_copy_dir" "$(date -u +%Y%m%d%H%M%S%3N)" \
     {volume_lock}<&- </dev/null >/dev/null 2>&1 &
   log_copy_pid=$!
 }

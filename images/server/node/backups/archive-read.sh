@@ -62,7 +62,7 @@ content_sum() {
 # bundle_sums <offset:length,...>: prints the SHA-1 of those parts of standard input, separated by commas.
 bundle_sums() {
   rm -rf "$work/parts" && mkdir "$work/parts" || return
-  perl "$node_library/split-bundle.pl" "$work/parts" 3<<<"$1" || return
+  perl "$node_library/backups/split-bundle.pl" "$work/parts" 3<<<"$1" || return
   (cd "$work/parts" && printf '%s\n' * | xargs sha1sum) | cut -c -40 | paste -sd ,
 }
 
@@ -79,7 +79,7 @@ check_info() {
   local path sum worst=missing
   for path in "$1" "$1.copy"; do
     if fetch_stored "$path" cat; then
-      sum="$(decrypt "$2" <"$work/output" | perl "$node_library/info-text.pl" | sha1sum)" || sum=''
+      sum="$(decrypt "$2" <"$work/output" | perl "$node_library/backups/info-text.pl" | sha1sum)" || sum=''
       if [[ -n "$sum" && "${sum:0:40}" == "$(info_value "$2" backrest-checksum)" ]]; then
         inner_passphrase="$(info_value "$2" cipher-pass)"
         return

@@ -149,7 +149,7 @@ verify_backups() {
     check_info "backup/pgraft/$backup/backup.manifest" "$manifest_passphrase"
     [[ "$state" != sound || "$(info_value "$manifest_passphrase" backup-label)" == "$backup" ]] || state=damaged
     if [[ "$state" == sound ]]; then
-      decrypt "$manifest_passphrase" <"$work/output" | perl "$node_library/manifest-files.pl" "$backup" >"$work/files" ||
+      decrypt "$manifest_passphrase" <"$work/output" | perl "$node_library/backups/manifest-files.pl" "$backup" >"$work/files" ||
         fail "the files of backup $backup could not be listed in $work; see whether the disk is full"
       grep -q "^bundle.*"$'\t'"$backup/" "$work/files" || verify_small_files "$backup"
       verify_files "$backup"

@@ -107,7 +107,7 @@ upgrade_link() {
 
 # link_relations <new data directory>
 link_relations() {
-  perl "$node_library/link-relations.pl" "$data_dir" "$1" <"$1/$linked_list"
+  perl "$node_library/upgrades/link-relations.pl" "$data_dir" "$1" <"$1/$linked_list"
   rm "$1/$linked_list"
   sync --file-system "$1"
 }

@@ -192,7 +192,7 @@ follower_settings() {
 
 start_follow_health() {
   [[ -z "$follow_health_pid" ]] || ! is_alive "$follow_health_pid" || return 0
-  perl "$node_library/follow-health.pl" "${PGRAFT_HEALTH_ADDRESS:-0.0.0.0:8008}" "$node_library/pgraft-node" {volume_lock}<&- </dev/null &
+  perl "$node_library/sites/follow-health.pl" "${PGRAFT_HEALTH_ADDRESS:-0.0.0.0:8008}" "$node_library/pgraft-node" {volume_lock}<&- </dev/null &
   follow_health_pid=$!
 }
 
