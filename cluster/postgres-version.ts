@@ -10,7 +10,7 @@ export const defaultVersion = 17;
 export const postgresVersions: readonly number[] = [oldestVersion, newestVersion];
 
 /**
- * The version that a server runs, as a word for a shell in its container: the rule of images/server/node/version.sh. The
+ * The version that a server runs, as a word for a shell in its container: the rule of images/server/node/lib/version.sh. The
  * images of the releases lack the variable.
  */
 export const versionInShell =

@@ -185,7 +185,7 @@ export function reloadableLines({
   });
 }
 
-/** As in images/server/node/limits.sh: what the servers get beside a declared `maxConsumers`, and all senders without it. */
+/** As in images/server/node/postgres/limits.sh: what the servers get beside a declared `maxConsumers`, and all senders without it. */
 const [serversShare, sharedSenders] = [24, 20];
 
 /** What consumers may have in a cluster of so many servers, and how many replication origins its subscriptions may. */
@@ -206,7 +206,7 @@ export function consumersOf(senders: number): number | undefined {
 
 /**
  * The settings that must be at least as high on a standby as on the primary (safety.md R20), with the defaults of
- * images/server/node/limits.sh. `max_wal_senders` follows from `maxConsumers`.
+ * images/server/node/postgres/limits.sh. `max_wal_senders` follows from `maxConsumers`.
  */
 const limitDefaults: Readonly<Record<string, number>> = {
   max_connections: 100,
@@ -290,7 +290,7 @@ export function connectionLimitIn(environment: readonly string[]): number {
   return Number(restartSettingsIn(environment)['max_connections'] ?? limitDefaults['max_connections']);
 }
 
-/** How many of those connections ordinary clients cannot use. The default is that of images/server/node/configuration.sh. */
+/** How many of those connections ordinary clients cannot use. The default is that of images/server/node/postgres/configuration.sh. */
 export function reservedConnectionsIn(environment: readonly string[], limit: number): number {
   const settings = restartSettingsIn(environment);
   const ofSuperusers = Number(settings['superuser_reserved_connections'] ?? 3);

@@ -1,6 +1,6 @@
 /**
  * Finds the indexes that another processor architecture has written. C's `char` has a sign on x86_64 and none on aarch64,
- * and an index whose order or hash depends on that misses rows. images/server/node/architecture.sh has the record.
+ * and an index whose order or hash depends on that misses rows. images/server/node/backups/architecture.sh has the record.
  */
 import * as z from 'zod';
 import type { Docker } from './docker.js';

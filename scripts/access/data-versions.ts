@@ -1,4 +1,4 @@
-/** Which version of PostgreSQL the data in each volume has, and how far an upgrade has come there (images/server/node/upgrade.sh). */
+/** Which version of PostgreSQL the data in each volume has, and how far an upgrade has come there (images/server/node/upgrades/upgrade.sh). */
 import { withoutLost } from '../../cluster/hosts.js';
 import { versionOfImage } from '../../cluster/image-tag.js';
 import { newestVersion, oldestVersion } from '../../cluster/postgres-version.js';

@@ -1,4 +1,4 @@
-/** What a server of a standby cluster tells of itself (images/server/node/follow-status.sh). Pure. */
+/** What a server of a standby cluster tells of itself (images/server/node/sites/follow-status.sh). Pure. */
 import * as z from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
 import { codeFor, followWordings } from './image/released-wordings.js';

@@ -85,7 +85,7 @@ export function parseHeld(container: string, output: string): HeldSecrets {
     }),
   );
   const linesOf = (name: string) => (found.get(name)?.text ?? '').split(/\r?\n/).filter((line) => line !== '');
-  // as images/server/node/checksums.sh does, which trusts all files while this one is damaged
+  // as images/server/node/volume/checksums.sh does, which trusts all files while this one is damaged
   const checks = linesOf('checks').every((line) => /^\d+ \d+ [a-z._]+$/.test(line)) ? linesOf('checks') : [];
   const fileOf = (name: string): HeldFile | undefined => {
     const sums = checks.filter((line) => line.endsWith(` ${name}`));

@@ -1,4 +1,4 @@
-/** Reads the access rules that the servers have stored (images/server/node/access.sh). */
+/** Reads the access rules that the servers have stored (images/server/node/postgres/access.sh). */
 import * as z from 'zod';
 import { accessPolicySchema, noRules, type AccessPolicy } from '../../cluster/access.js';
 import { commandName } from '../../base/commands.mjs';

@@ -13,7 +13,7 @@ import { tooManyConnections, type Patience } from './patience.js';
 
 /**
  * Settings our sessions rely on. Sent at login, they override postgresql.conf, ALTER DATABASE and ALTER ROLE.
- * images/server/node/session.sh has the same.
+ * images/server/node/lib/session.sh has the same.
  */
 export const sessionSettings = {
   // Older clusters have the extension in public, newer ones in pg_catalog.

@@ -26,7 +26,7 @@ export interface Gap {
   readonly until: number;
 }
 
-/** What keeps a backup from being restored; see images/server/node/archive-record.sh. */
+/** What keeps a backup from being restored; see images/server/node/backups/archive-record.sh. */
 export interface Fault {
   readonly backup: string;
   readonly kind: 'files' | 'missing-wal' | 'damaged-wal' | 'abandoned-wal' | 'rehearsal';

@@ -12,7 +12,7 @@ export function fitsVerifier(password: string, verifier: string): boolean {
 
 /**
  * The SCRAM verifier of a password (RFC 5803), computed here so that statement logs never contain the password. One
- * round is enough for a random password (images/server/node/initialize.sh).
+ * round is enough for a random password (images/server/node/data/initialize.sh).
  */
 export function verifierOf(password: string, salt = randomBytes(16), rounds = 1): string {
   const salted = pbkdf2Sync(password, salt, rounds, 32, 'sha256');

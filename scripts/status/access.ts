@@ -5,7 +5,7 @@ import type { OnUnknown, Sql } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';
 import { messageOf } from '../lib/errors.js';
 
-/** images/server/node/access.sh writes that comment. */
+/** images/server/node/postgres/access.sh writes that comment. */
 const query = `select substring(pg_read_file(current_setting('hba_file')) from '# access rules: (\\w+)') as rules`;
 const answer = z.array(z.object({ rules: z.string().nullable() }));
 

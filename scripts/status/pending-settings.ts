@@ -27,7 +27,7 @@ export async function readPendingSettings(
       const { container = `node ${id}`, environment = [] } = containers.find(({ node }) => node === id) ?? {};
       const declared = restartSettingsIn(environment);
       const settings = rows.map((row) => ({ name: String(row['name']), from: String(row['setting']), row }));
-      // a server starts with the limits that its data requires (images/server/node/limits.sh), so these have no flag
+      // a server starts with the limits that its data requires (images/server/node/postgres/limits.sh), so these have no flag
       const { lowered } = limitChanges(settings.map(({ name, from }) => ({ name, from, to: declared[name] })));
       const flagged = settings.filter(({ row }) => row['pending'] === true);
       return { container, names: [...lowered, ...flagged].map(({ name }) => name) };

@@ -12,7 +12,7 @@ const query = `
            standby and synced as copied
       from pg_replication_slots, here where (restart_lsn is not null or wal_status = 'lost') and not temporary
   ), gauges as (
-    -- images/server/node/gauges.sh
+    -- images/server/node/loop/gauges.sh
     select string_to_array(rtrim(pg_read_file('${gaugesFile}', true), e'\\n'), ' ')::bigint[] as gauge
   ), sessions as (
     select * from pg_stat_activity
@@ -58,7 +58,7 @@ const query = `
   ) as "transactionAge", (
     select json_build_object('freeBytes', gauge[1], 'sizeBytes', gauge[2]) from gauges where gauge[2] > 0
   ) as volume, (
-    -- images/server/node/clone-room.sh
+    -- images/server/node/data/clone-room.sh
     select json_build_object('neededBytes', room[1], 'dataBytes', room[2])
       from string_to_array(rtrim(pg_read_file('${roomFile}', true), e'\\n'), ' ') room where room is not null
   ) as clone, (

@@ -1,4 +1,4 @@
-/** Asks the servers of a standby cluster what they lack to take over (images/server/node/takeover.sh). */
+/** Asks the servers of a standby cluster what they lack to take over (images/server/node/sites/takeover.sh). */
 import { serverMessage } from '../../base/commands.mjs';
 import type { Docker } from '../access/docker.js';
 import { ofNode, runIn } from '../access/image/client.js';

@@ -15,7 +15,7 @@ import { crashesFile } from '../access/image/paths.js';
 const event = z.object({ type: z.string(), node: z.number(), term: z.number(), at: z.number(), detail: z.string() });
 type ClusterEvent = z.infer<typeof event>;
 
-/** A run of PostgreSQL that ended by itself, as record_crash of images/server/node/postmaster.sh writes it. */
+/** A run of PostgreSQL that ended by itself, as record_crash of images/server/node/postgres/postmaster.sh writes it. */
 interface Crash {
   readonly started: number;
   readonly ended: number;

@@ -4,7 +4,7 @@ import { reportReplicasAmong } from '../../cluster/report-replicas.js';
 import { compiledWordings } from '../access/image/released-wordings.js';
 import { isReportReplica, primaryOf, type ClusterView, type NodeView, type SettingDifference } from '../access/view.js';
 
-/** Those of report_settings() in images/server/node/configuration.sh. */
+/** Those of report_settings() in images/server/node/postgres/configuration.sh. */
 const ownSettings = ['pgraft.report_replica', 'max_standby_streaming_delay', 'max_standby_archive_delay'];
 
 /** It does not stream, because it lets a query finish. That is its purpose, and no problem. */

@@ -21,7 +21,7 @@ const perServerSettings = [
   'sync_replication_slots',
   'wal_retrieve_retry_interval',
   'checkpoint_completion_target',
-  // off on a primary that applied lowered limits, until its next restart (images/server/node/limits.sh)
+  // off on a primary that applied lowered limits, until its next restart (images/server/node/postgres/limits.sh)
   'hot_standby',
   // states that PostgreSQL shows as settings
   'in_hot_standby',
@@ -32,7 +32,7 @@ const perServerSettings = [
   'shared_memory_size_in_huge_pages',
 ];
 
-// A server sizes these by its own memory and disk (images/server/node/sizing.sh), and PostgreSQL other buffers by those.
+// A server sizes these by its own memory and disk (images/server/node/postgres/sizing.sh), and PostgreSQL other buffers by those.
 const isAutomatic = `s.sourcefile like '%/sized-%.conf' or s.source = 'default' and (s.name in ('wal_recycle', 'io_max_concurrency') or s.name like '%\\_buffers' and s.context = 'postmaster')`;
 
 // For settings that our session overrides (sql.ts), read the value from the configuration files instead.

@@ -3,7 +3,7 @@ import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
 import type { FollowFacts } from '../access/follow-facts.js';
 
-/** Seconds, as in images/server/node/follow-status.sh. A primary gives a sign each minute, and it is read as often. */
+/** Seconds, as in images/server/node/sites/follow-status.sh. A primary gives a sign each minute, and it is read as often. */
 const silenceLimit = 600;
 
 /**

@@ -14,7 +14,7 @@ interface Need {
   readonly lacks: (view: ClusterView) => readonly string[];
 }
 
-/** images/server/node/takeover.sh measures the same for the alert. */
+/** images/server/node/sites/takeover.sh measures the same for the alert. */
 const needs: readonly Need[] = [
   { name: 'archive', refuses: false, lacks: archiveLacks },
   { name: 'libraries', refuses: true, lacks: missingProblems },

@@ -40,7 +40,7 @@ describe('a cluster of one whose first start fails', () => {
 
   it('for a defect of its own is told so, and comes up with the same npm start once that is mended', async () => {
     project.configure(context('2s'));
-    const path = join(project.directory, 'images', 'server', 'node', 'postmaster.sh');
+    const path = join(project.directory, 'images', 'server', 'node', 'postgres', 'postmaster.sh');
     const whole = readFileSync(path, 'utf8');
     const broken = whole.replace('-c hot_standby="$hot_standby"', '$& -c work_mem=soon');
     expect(broken).not.toBe(whole);

@@ -3,7 +3,7 @@
 -- created, periodically by the primary (server/way_in.c), and by
 -- scripts/operations/members/replication-role.ts.
 -- pg_rewind needs the file functions. They expose nothing new, since a base backup reads all files anyway.
--- Keep comments on lines of their own: images/server/node/initialize.sh drops those and joins the rest into one statement.
+-- Keep comments on lines of their own: images/server/node/data/initialize.sh drops those and joins the rest into one statement.
 DO $way_in$
 DECLARE
   lacking text;

@@ -12,20 +12,20 @@ export const versionFile = `${clusterDirectory}/version`;
 /** It is there while the cluster is protected, which lets any checkout notice that holders are gone. */
 export const protectionMarker = `${clusterDirectory}/protected`;
 
-/** Its files are named by the start of the entry point that wrote them (images/server/node/log.sh). Absent before 0.3.0. */
+/** Its files are named by the start of the entry point that wrote them (images/server/node/lib/log.sh). Absent before 0.3.0. */
 export const logCopyDirectory = `${clusterDirectory}/log`;
 
 export const settingsFile = `${clusterDirectory}/settings.conf`;
 export const backupPlanFile = `${clusterDirectory}/backup.plan`;
 export const storeFile = `${clusterDirectory}/backup.d/store.conf`;
 export const verificationProgressFile = `${clusterDirectory}/verification-progress.json`;
-/** It exists from the request until the old data can no longer start (images/server/node/reinit.sh). */
+/** It exists from the request until the old data can no longer start (images/server/node/data/reinit.sh). */
 export const reinitRequest = `${clusterDirectory}/copy_anew`;
 
 export const backupListFile = '/var/run/postgresql/pgraft-node.backups';
 export const backupFailureFile = '/var/run/postgresql/pgraft-node.backup';
 export const recoveryRefusalFile = '/var/run/postgresql/pgraft-node.recovery';
-/** What the primary cannot keep in the store (images/server/node/recovery-files.sh). Absent in 0.3.0 and before. */
+/** What the primary cannot keep in the store (images/server/node/backups/recovery-files.sh). Absent in 0.3.0 and before. */
 export const recoveryProblemFile = '/var/run/postgresql/pgraft-node.unkept';
 export const crashesFile = '/var/run/postgresql/pgraft-node.crashes';
 export const gaugesFile = '/dev/shm/pgraft-node.gauges';

@@ -1,4 +1,4 @@
-/** The session through which a deploy attends the upgrade of one server (images/server/node/upgrade-session.sh). */
+/** The session through which a deploy attends the upgrade of one server (images/server/node/upgrades/upgrade-session.sh). */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Docker } from '../docker.js';

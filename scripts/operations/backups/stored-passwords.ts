@@ -1,4 +1,4 @@
-/** The passwords that an archive keeps (images/server/node/passwords.sh), and those that restored data has. */
+/** The passwords that an archive keeps (images/server/node/backups/passwords.sh), and those that restored data has. */
 import { commandName } from '../../../base/commands.mjs';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';

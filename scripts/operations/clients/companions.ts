@@ -187,7 +187,7 @@ export async function configurePoolers(
   }
 }
 
-/** In PL/pgSQL, because the tables (images/server/node/archive-record.sh) exist only once backups are on. */
+/** In PL/pgSQL, because the tables (images/server/node/backups/archive-record.sh) exist only once backups are on. */
 const archiveMetrics = `
   create or replace function pgraft_exporter.archive(out damaged int, out verified_timestamp_seconds bigint)
     language plpgsql stable security definer set search_path = pg_catalog, pg_temp

@@ -1,4 +1,4 @@
-/** The fence that stops a source after a forced promotion, and taking it back (safety.md R50). images/server/node/fence.sh reads it. */
+/** The fence that stops a source after a forced promotion, and taking it back (safety.md R50). images/server/node/sites/fence.sh reads it. */
 import { createHash, randomBytes } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';

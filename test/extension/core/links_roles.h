@@ -11,7 +11,7 @@
 #include "links_network.h"
 
 #define TICK_MS			  100
-#define PRIMARY_SEARCH_MS 10000 /* as in node/rejoin.sh */
+#define PRIMARY_SEARCH_MS 10000 /* as in node/data/rejoin.sh */
 #define REJOIN_GRANT_MS	  10000 /* as in server/primary_steps.c */
 
 static PgraftPosition acknowledged;

@@ -62,16 +62,16 @@ export const mutants = {
     revived: { object: '1c339b6:image/pgraft/rewind/mark_wal_end.c', file: 'node/mark_wal_end.c' },
     edits: [
       { file: 'Dockerfile', from: '\nFROM base\n', to: `${compileMarker}\nFROM base\n` },
-      { file: 'node/rewind.sh', from: ' || ! has_own_checkpoint', to: '' },
-      { file: 'node/rewind.sh', from: ' && is_own_checkpoint "${common[@]}"', to: '' },
-      { file: 'node/rewind.sh', from: '|| recover_to_end\n', to: `|| ${markWalEnd} || recover_to_end\n` },
+      { file: 'node/data/rewind.sh', from: ' || ! has_own_checkpoint', to: '' },
+      { file: 'node/data/rewind.sh', from: ' && is_own_checkpoint "${common[@]}"', to: '' },
+      { file: 'node/data/rewind.sh', from: '|| recover_to_end\n', to: `|| ${markWalEnd} || recover_to_end\n` },
     ],
   },
   /** PostgreSQL syncs nothing, which only a real power cut shows. */
   'no-sync': {
     servers: 3,
     mix: 'power',
-    edits: [{ file: 'node/configuration.sh', from: 'setting fsync on', to: 'setting fsync off' }],
+    edits: [{ file: 'node/postgres/configuration.sh', from: 'setting fsync on', to: 'setting fsync off' }],
   },
 } satisfies Record<string, Mutant>;
 

@@ -66,7 +66,7 @@ describe('PostgreSQL settings', () => {
   });
 
   it('that a node writes for itself are all decided: these are mere defaults, the others belong to the cluster', () => {
-    const written = namesIn('images/server/node/configuration.sh', /^ +setting ([a-z_.]+) /gm);
+    const written = namesIn('images/server/node/postgres/configuration.sh', /^ +setting ([a-z_.]+) /gm);
     expect(written.length).toBeGreaterThan(30);
     expect([...new Set(written)].filter((name) => ownedPostgresSetting(name) === undefined).sort()).toEqual([
       'archive_command',
@@ -93,7 +93,7 @@ describe('PostgreSQL settings', () => {
 
   it('that follow the memory and the disk are all mere defaults', () => {
     const sized = ['sizing', 'kept-wal'].flatMap((file) =>
-      namesIn(`images/server/node/${file}.sh`, /(?:^|\|\|) +setting ([a-z_.]+) /gm),
+      namesIn(`images/server/node/postgres/${file}.sh`, /(?:^|\|\|) +setting ([a-z_.]+) /gm),
     );
     expect(sized).toHaveLength(6);
     expect(ownedSettings.filter(({ name }) => sized.includes(name))).toEqual([]);

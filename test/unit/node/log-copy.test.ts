@@ -36,7 +36,7 @@ function say(text: string): void {
 function start(run = '1', offset = 0): void {
   const args = [join(node.root, log), String(offset), join(node.root, directory), run];
   const env = { PATH: `${node.root}/bin:${process.env['PATH'] ?? ''}`, PGRAFT_ROOT: node.root };
-  copier = spawn('perl', [join(dirname(script), 'log-copy.pl'), ...args], { env, stdio: 'ignore' });
+  copier = spawn('perl', [join(dirname(script), 'lib/log-copy.pl'), ...args], { env, stdio: 'ignore' });
 }
 
 async function stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-const script = join(import.meta.dirname, '../../../images/server/node/role-keys.pl');
+const script = join(import.meta.dirname, '../../../images/server/node/backups/role-keys.pl');
 const [token, roles] = ['/latest/api/token', '/latest/meta-data/iam/security-credentials/'];
 const keys =
   '{\n  "Code" : "Success",\n  "Token" : "to\\/ken==",\n  "AccessKeyId" : "ASIA1",\n  "SecretAccessKey" : "se/c+ret"\n}';

@@ -1,10 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { sessionSettings } from '../../../scripts/access/sql.js';
+import { entryPointFiles } from './entry-point-files.js';
 import { NodeShell } from './node-shell.js';
 
-const directory = join(import.meta.dirname, '../../../images/server/node');
 const node = new NodeShell();
 afterAll(() => {
   node.dispose();
@@ -23,8 +21,8 @@ describe("the entry point's sessions", () => {
       /\b(psql|pg_basebackup|pg_rewind|pg_amcheck) -|\bpostgres --single|\bpgbackrest (--\S+ |"\$\w+" )*(backup|check|stanza-\w+|"\$@") /;
     // without a stanza, pgBackRest knows no database
     const readsOnlyTheStore = /pgbackrest --config-include-path=\S+ "\$@"/;
-    const without = readdirSync(directory).flatMap((file) =>
-      readFileSync(join(directory, file), 'utf8')
+    const without = entryPointFiles.flatMap(({ file, content }) =>
+      content
         .replaceAll('\\\n', '')
         .split('\n')
         .filter((line) => !/^\s*#/.test(line) && logsIn.test(line))
@@ -32,6 +30,6 @@ describe("the entry point's sessions", () => {
         .filter((line) => !readsOnlyTheStore.test(line))
         .map(() => file),
     );
-    expect(without).toEqual(['session.sh', 'try-settings.sh', 'try-tls.sh']);
+    expect(without).toEqual(['lib/session.sh', 'postgres/try-settings.sh', 'postgres/try-tls.sh']);
   });
 });

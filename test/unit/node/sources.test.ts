@@ -1,18 +1,14 @@
 /** Rules for the text of the entry point, which shellcheck does not know. */
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { shellFiles } from './entry-point-files.js';
 
-const directory = join(import.meta.dirname, '../../../images/server/node');
-const lines = readdirSync(directory)
-  .filter((file) => file.endsWith('.sh') || file.startsWith('pgraft-'))
-  .flatMap((file) =>
-    readFileSync(join(directory, file), 'utf8')
-      .replaceAll('\\\n', ' ')
-      .split('\n')
-      .filter((text) => !/^\s*#/.test(text))
-      .map((text) => ({ file, text })),
-  );
+const lines = shellFiles.flatMap(({ file, content }) =>
+  content
+    .replaceAll('\\\n', ' ')
+    .split('\n')
+    .filter((text) => !/^\s*#/.test(text))
+    .map((text) => ({ file, text })),
+);
 
 const filesWith = (pattern: RegExp) => [
   ...new Set(lines.filter(({ text }) => pattern.test(text)).map(({ file }) => file)),
@@ -37,7 +33,7 @@ it.each([
 });
 
 it('R31: one file removes or replaces data directories', () => {
-  expect(filesWith(removal)).toEqual(['data-directory.sh']);
+  expect(filesWith(removal)).toEqual(['volume/data-directory.sh']);
 });
 
 it('R31: every call that gives up data has a reason', () => {
@@ -49,7 +45,7 @@ it('R31: every call that gives up data has a reason', () => {
 
 it('one file reads JSON, and none matches it with a pattern', () => {
   expect(filesWith(/"[a-z-]+\\?":|'"[a-z]+"'/)).toEqual([]);
-  expect(filesWith(/\b(jq|read_json|json_says) /)).toEqual(['archive-json.sh']);
+  expect(filesWith(/\b(jq|read_json|json_says) /)).toEqual(['backups/archive-json.sh']);
 });
 
 it('no function is defined twice, since the later one would win', () => {

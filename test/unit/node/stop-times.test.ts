@@ -12,7 +12,7 @@ function constant(file: string, name: string): number {
 
 const ofNode = (file: string, name: string) => constant(`images/server/node/${file}`, name);
 const ofExtension = (file: string, name: string) => constant(`images/server/pgraft/${file}`, name);
-const transfer = ofNode('postmaster.sh', 'transfer_ms');
+const transfer = ofNode('postgres/postmaster.sh', 'transfer_ms');
 
 describe('the stop of a primary', () => {
   it('waits for the longest switchover, with the default election timeout', () => {
@@ -26,12 +26,12 @@ describe('the stop of a primary', () => {
   it('ends before Docker kills the container, even if every step times out', () => {
     // psql gets one second more than its statement, and pgBackRest up to two more than the deadline
     const steps = [
-      ofNode('postmaster.sh', 'stop_checkpoint_ms') + 1_000,
-      ofNode('last-wal.sh', 'timeout') * 1_000,
+      ofNode('postgres/postmaster.sh', 'stop_checkpoint_ms') + 1_000,
+      ofNode('backups/last-wal.sh', 'timeout') * 1_000,
       transfer + 1_000,
-      ofNode('postmaster.sh', 'fast_stop_ms'),
+      ofNode('postgres/postmaster.sh', 'fast_stop_ms'),
       10_000, // the immediate shutdown
-      ofNode('last-wal.sh', 'last_wal_ms') + 2_000,
+      ofNode('backups/last-wal.sh', 'last_wal_ms') + 2_000,
     ];
     const limit = constant('cluster/container-definition.ts', 'stopSeconds') * 1_000;
     expect(steps.reduce((sum, step) => sum + step)).toBeLessThan(limit);

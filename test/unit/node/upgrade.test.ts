@@ -139,7 +139,7 @@ describe('the catalog', () => {
 
 describe('a standby', () => {
   const link = (relations: string) =>
-    node.call(`perl "$node_library/link-relations.pl" "$data_dir" "$upgraded_dir" <<<$'${relations}'`);
+    node.call(`perl "$node_library/upgrades/link-relations.pl" "$data_dir" "$upgraded_dir" <<<$'${relations}'`);
 
   it('links every fork and segment that it has of the listed relations, and nothing else', () => {
     const own = ['16400', '16400.1', '16400_vm'];

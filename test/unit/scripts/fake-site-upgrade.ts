@@ -1,4 +1,4 @@
-/** A major upgrade on a server of a FakeSite, by the rules of images/server/node/upgrade.sh. */
+/** A major upgrade on a server of a FakeSite, by the rules of images/server/node/upgrades/upgrade.sh. */
 import { lsnOf, positionOf } from '../../../scripts/lib/lsn.js';
 import { Failure, type FakeServer } from './fake-site.js';
 

@@ -76,7 +76,7 @@ describe('the table of paths', () => {
 });
 
 describe('the selection', () => {
-  it.each(['images/server/node/run.sh', 'images/README.md', 'new/file.ts', 'test/support/seed.ts'])(
+  it.each(['images/server/node/loop/run.sh', 'images/README.md', 'new/file.ts', 'test/support/seed.ts'])(
     'is everything for %s',
     (path) => {
       expect(select(path)).toMatchObject({

@@ -34,7 +34,7 @@ typedef struct PgraftServerFacts
 	uint32_t transaction_age; /* transactions since the oldest that a database may have unfrozen */
 } PgraftServerFacts;
 
-/* What the entry point has measured (node/gauges.sh).  Zero: unknown. */
+/* What the entry point has measured (node/loop/gauges.sh).  Zero: unknown. */
 typedef struct PgraftGauges
 {
 	int64_t free_bytes; /* of the data's disk; known if size_bytes is */

@@ -41,7 +41,7 @@ typedef struct PgraftWriting
 	uint64_t with_room; /* the total when the disk was last seen to have room */
 } PgraftWriting;
 
-/* The bytes that are to stay free on a disk of that size.  images/server/node/disk.sh has the same rule for clones. */
+/* The bytes that are to stay free on a disk of that size.  images/server/node/volume/disk.sh has the same rule for clones. */
 extern int64_t pgraft_room_reserve(uint64_t disk_size);
 
 /*

@@ -30,7 +30,7 @@
 #define YIELD_TIMEOUT_MS 1000
 #define YIELD_POLL_MS	 10
 
-/* The end of the application_name of a clone (node/primary.sh). */
+/* The end of the application_name of a clone (node/data/primary.sh). */
 #define CLONE_SUFFIX "_clone"
 
 typedef struct Senders

@@ -50,7 +50,7 @@ refuse_owned(VariableSetStmt *set)
 					errdetail("It belongs to the cluster: %s.", owned[i].reason), errhint("%s", hint_for(i)));
 }
 
-/* The entry point keeps the certificate beside the links file while the cluster has TLS (node/tls-configuration.sh). */
+/* The entry point keeps the certificate beside the links file while the cluster has TLS (node/postgres/tls-configuration.sh). */
 static bool
 cluster_has_tls(void)
 {

@@ -9,7 +9,7 @@
  * meanwhile, and removes the WAL.  So slots must have their positions before a checkpoint, and should not move back.
  *
  * A server that copies the data without being a member, or to become a new one, creates a clone's slot on its source
- * (images/server/node/clone.sh).  That retains the WAL that is written until the server has replayed its copy and streams.
+ * (images/server/node/data/clone.sh).  That retains the WAL that is written until the server has replayed its copy and streams.
  */
 #ifndef PGRAFT_SLOTS_H
 #define PGRAFT_SLOTS_H

@@ -18,7 +18,7 @@
 #include "server/settings.h"
 #include "server/wal_receiver.h"
 
-/* The same limit is in images/server/node/repair.sh. */
+/* The same limit is in images/server/node/data/repair.sh. */
 #define MOST_CLONES_IN_A_ROW 3
 
 /* How long new data must have worked to end the row. */

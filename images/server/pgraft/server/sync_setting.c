@@ -97,7 +97,7 @@ pgraft_role_conf_apply(const PgraftRoleConf *conf)
 	applied_generation = next_generation();
 	appendStringInfo(&text, "pgraft.sync_generation = %d\n", applied_generation);
 	snprintf(path, sizeof path, "%s/role.conf", pgraft_data_dir);
-	/* The file need not be durable: it is replaced at every start (images/server/node/prepare.sh). */
+	/* The file need not be durable: it is replaced at every start (images/server/node/postgres/prepare.sh). */
 	rc = pgraft_write_unsynced(path, text.data, text.len);
 	pfree(text.data);
 	if (rc != 0)

@@ -6,7 +6,7 @@
  *
  * With a rejoin file that does not exist yet, the voter asks the primary for a clone and then writes that file.
  *
- * The entry point (images/server/node/voter.sh) starts it, and stops it before starting PostgreSQL, whose consensus worker
+ * The entry point (images/server/node/postgres/voter.sh) starts it, and stops it before starting PostgreSQL, whose consensus worker
  * continues with the same files.  The process that holds the lock on the Raft directory is the member.  SIGTERM stops
  * the voter, and SIGHUP reloads the key file and the links file.  The voter exits if it has no usable Raft state, and
  * leaves that case to the entry point and the consensus worker (safety.md R4).

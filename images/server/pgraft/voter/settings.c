@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The defaults of the entry point (images/server/node/addresses.sh). */
+/* The defaults of the entry point (images/server/node/postgres/addresses.sh). */
 #define POSTGRES_PORT  "5432"
 #define HEALTH_ADDRESS "0.0.0.0:8008"
 

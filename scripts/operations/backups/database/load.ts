@@ -18,7 +18,7 @@ import { analyzeSql } from './lock-table.js';
 import { pipePrograms, psql, readRows, runSql, type Session } from '../../../access/programs.js';
 import { countRows, differingCounts } from './row-counts.js';
 
-/** As in pg_hba_conf of images/server/node/configuration.sh. */
+/** As in pg_hba_conf of images/server/node/postgres/configuration.sh. */
 export const temporaryName = /^pgraft_restoring_[0-9a-f]{16}$/;
 
 export interface Owner {

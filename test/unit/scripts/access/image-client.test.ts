@@ -9,7 +9,9 @@ import { NodeShell } from '../../node/node-shell.js';
 
 const images = join(import.meta.dirname, '../../../../images');
 const sources = ['server/node', 'pooler', 'exporter']
-  .flatMap((folder) => readdirSync(join(images, folder)).map((file) => join(images, folder, file)))
+  .flatMap((folder) =>
+    readdirSync(join(images, folder), { recursive: true, encoding: 'utf8' }).map((file) => join(images, folder, file)),
+  )
   .filter((path) => /\.sh$|\/pgraft-\w+$/.test(path))
   .map((path) => readFileSync(path, 'utf8'))
   .join('\n');

@@ -79,8 +79,12 @@ describe('the reading, in a real shell,', () => {
   const read = async (onlyRunning = false) => readMode(prefix, servers.docker, { onlyRunning });
 
   it.each([
-    ['cluster/demoted', 'demotion.sh', /demoted_file="\$cluster_dir\/demoted"/],
-    ['cluster/follow/source', 'follow.sh', /follow_dir="\$cluster_dir\/follow"[^]*source_file="\$follow_dir\/source"/],
+    ['cluster/demoted', 'sites/demotion.sh', /demoted_file="\$cluster_dir\/demoted"/],
+    [
+      'cluster/follow/source',
+      'sites/follow.sh',
+      /follow_dir="\$cluster_dir\/follow"[^]*source_file="\$follow_dir\/source"/,
+    ],
   ])('finds the mark %s of %s, with one command a server', async (file, script, definition) => {
     expect(readFileSync(join(projectDirectory, 'images/server/node', script), 'utf8')).toMatch(definition);
     await writeSite(prefix, servers.docker, { demotion });

@@ -1,6 +1,6 @@
 /*
  * gauges.c
- *	  Reads what the entry point has measured (node/gauges.sh).  The file is in memory, so no disk can hold up Raft.
+ *	  Reads what the entry point has measured (node/loop/gauges.sh).  The file is in memory, so no disk can hold up Raft.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@ import { failed, ok, silentReport } from '../../fakes.js';
 const count = 3;
 const containers = ['pgraft-primary', 'pgraft-replica1', 'pgraft-replica2'];
 
-/** Servers as images/server/node/raft-key.sh and core/greeting.c make them, and this machine's file. */
+/** Servers as images/server/node/postgres/raft-key.sh and core/greeting.c make them, and this machine's file. */
 class Keys {
   readonly secrets: Secrets = { ...generateSecrets(), formed: true, members: [1, 2, 3] };
   readonly held = containers.map(() => [this.secrets.raft_key]);
