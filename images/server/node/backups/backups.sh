@@ -98,10 +98,6 @@ command_try_backups() {
   [[ "$output" == *"$probe"* ]] || fail "the backup store has not kept what it was given"
 }
 
-has_store() {
-  [[ -s "$store_file" ]]
-}
-
 is_primary() {
   [[ "$(try_local_query "SELECT role = 'primary' AND writable FROM pgraft_get_cluster_status()")" == t ]]
 }

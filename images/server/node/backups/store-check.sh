@@ -123,3 +123,14 @@ s3_problem() {
     *) return 1 ;;
   esac
 }
+
+has_s3_store() {
+  has_store && [[ "$(store_option "$store_dir" type)" == s3 ]]
+}
+
+# beside_archive <directory of store.conf> <seconds> <command of pgBackRest...>: for the files there, which are not encrypted.
+beside_archive() {
+  local path
+  path="$(store_option "$1" path)"
+  timeout --kill-after=1 "$2" pgbackrest --config-include-path="$1" --repo1-path="$(dirname "$path")" --repo1-cipher-type=none "${@:3}"
+}

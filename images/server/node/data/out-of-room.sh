@@ -58,15 +58,6 @@ has_temporary_files() {
   compgen -G "$data_dir/base/pgsql_tmp/*" >/dev/null
 }
 
-# remove_temporary_files: those of queries and of temporary tables. PostgreSQL would remove both, but only at its start.
-remove_temporary_files() {
-  [[ -d "$data_dir/base" ]] || return 0
-  lock_data
-  find "$data_dir/base" -mindepth 2 -regextype posix-extended \
-    -regex '.*/base/(pgsql_tmp/pgsql_tmp.*|[0-9]+/t[0-9]+_[0-9]+(_[a-z]+)?(\.[0-9]+)?)' -delete 2>/dev/null || true
-  unlock_data
-}
-
 # take_room_back: called by the main loop, while PostgreSQL is stopped.
 take_room_back() {
   is_out_of_room || return 0

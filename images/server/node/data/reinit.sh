@@ -205,13 +205,3 @@ expect_majority_of_others() {
     fail "without this server $others of $voters voters answer, which is no majority: it could not be added again; nothing was changed: \
 bring the others back first, or see npm run recover"
 }
-
-# reinit_requested: true from the request until the reinit begins.
-reinit_requested() {
-  [[ -e "$reinit_file" ]]
-}
-
-# reinit_remedy: what to do about damaged data.
-reinit_remedy() {
-  printf 'npm run reinit -- %s gets a new copy from the primary' "${PGRAFT_NAME:-$HOSTNAME}"
-}

@@ -24,14 +24,6 @@ note() {
   printf '%(%F %T %Z)T pgraft-node: %s\n' -1 "$1" >&2
 }
 
-# set_phase <phase> [message] [reason]: records what `state` shows. The reason is one word for programs
-# (docs/internals/interfaces.md); the message is for people.
-set_phase() {
-  local phase="$1" message="${2:-}" reason="${3:-}"
-  printf '%s\n%s\n%s\n' "$phase" "${message//$'\n'/ }" "$reason" >"$phase_file.new"
-  mv -fT "$phase_file.new" "$phase_file"
-}
-
 # one_line <text>: the text without line ends.
 one_line() {
   printf '%s' "${1//$'\n'/ }"

@@ -19,3 +19,11 @@ has_version_changed() {
   set_major "${volume_dir:?}"
   ((major != before))
 }
+
+# other_version <volume>: prints a refusal if the data there is of a newer PostgreSQL than the image has. The Raft state
+# beside it would otherwise pass for that of a server that has lost its data.
+other_version() {
+  ((PG_MAJOR < newer_major)) && compgen -G "$1/$newer_major/main*" >/dev/null || return 0
+  printf 'the volume has data of PostgreSQL %s, which PostgreSQL %s cannot read; it was not touched: set postgresVersion to %s' \
+    "$newer_major" "$PG_MAJOR" "$newer_major"
+}

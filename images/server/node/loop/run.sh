@@ -116,23 +116,6 @@ run_iteration() {
   fi
 }
 
-# wait_refused <reason>: waits for a request of the operator.
-wait_refused() {
-  note "refused: $1"
-  set_phase refused "$1"
-  [[ -n "$loss" ]] || may_be_foreign || start_voter
-  if operator_request_pending; then
-    pause_for 2000 # the request itself was refused, and the caller retries it
-  fi
-  while ((!stopping)) && ! operator_request_pending; do
-    tick
-  done
-}
-
-operator_request_pending() {
-  reinit_requested || [[ -s "$last_resort_file" ]]
-}
-
 get_data() {
   local wanted
   set_phase waiting "no data yet: waits for pgraft-node configure and then initialize or clone"
@@ -173,7 +156,6 @@ handle_request() {
 short_life_ms=2000 # a failed start ends sooner; a server deposed or killed between two failovers lives longer
 failures=0         # consecutive postmasters that lived shorter than that, or whose replay crashed
 hopeless_failures=3
-absence_ms=800 # pgraft-voter takes over during pauses at least this long
 last_end=''    # the message for the last postmaster's exit
 last_reason='' # the matching reason, for `state`
 
@@ -230,15 +212,6 @@ run_postgresql() {
   fi
 }
 
-# pause_before_start <ms>: a stopped or killed server is back quickly. One that keeps failing needs pgraft-voter to vote
-# for it.
-pause_before_start() {
-  if (($1 >= absence_ms)); then
-    start_voter
-  fi
-  pause_for "$1"
-}
-
 # describe_end <ms that it lived>
 describe_end() {
   local complaint until
@@ -258,25 +231,4 @@ describe_end() {
   if ((failures >= hopeless_failures)); then
     printf '; if that does not end, %s' "$(reinit_remedy)"
   fi
-}
-
-# restart_delay <failures in a row>: prints milliseconds. Failed starts back off from 100, doubling up to 5000.
-restart_delay() {
-  local ms
-  if (($1 == 0)); then
-    ms="$(failover_delay)"
-  else
-    ms=$((100 << ($1 < 7 ? $1 - 1 : 6)))
-  fi
-  printf '%s' $((ms < 5000 ? ms : 5000))
-}
-
-# failover_delay: a primary that just exited leaves the CPUs to the failover, unless the others may need it for a
-# majority.
-failover_delay() {
-  local members=()
-  if [[ -s "$members_file" ]]; then
-    mapfile -t members <"$members_file"
-  fi
-  printf '%s' $((${#members[@]} >= 3 ? 250 : 0))
 }

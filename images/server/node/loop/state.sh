@@ -87,88 +87,11 @@ formation_state() {
   fi
 }
 
-# current_phase: prints the recorded phase, but `running` only while PostgreSQL accepts connections.
-current_phase() {
-  local phase
-  phase="$(read_line "$phase_file")"
-  if [[ "$phase" == running ]]; then
-    case "$(postmaster_status)" in
-      ready | standby) ;;
-      stopping) phase=stopping ;;
-      *) phase=starting ;;
-    esac
-  fi
-  printf '%s' "${phase:-starting}"
-}
-
-# postgresql_runs: the loop has started it, and it has not ended.
-postgresql_runs() {
-  [[ "$(read_line "$phase_file")" == running ]]
-}
-
 # replaying: prints the progress of a recovery, which may take long. Prints nothing outside recovery.
 replaying() {
   local segment
   segment="$(replaying_in "$data_dir")"
   [[ -z "$segment" ]] || printf 'replays its WAL, now at segment %s' "$segment"
-}
-
-# replaying_in <data directory>: prints the segment being replayed, from the title of the startup process.
-replaying_in() {
-  local postmaster child title children=()
-  postmaster="$(read_line "$1/postmaster.pid")"
-  [[ "$postmaster" =~ ^[0-9]+$ ]] || return 0
-  read -r -a children 2>/dev/null <"/proc/$postmaster/task/$postmaster/children" || true
-  for child in "${children[@]}"; do
-    title="$(tr '\0' ' ' 2>/dev/null <"/proc/$child/cmdline")" || continue
-    if [[ "$title" =~ startup\ recovering\ ([0-9A-F]{24}) ]]; then
-      printf '%s' "${BASH_REMATCH[1]}"
-      return
-    fi
-  done
-}
-
-recorded_message() {
-  phase_line 1
-}
-
-recorded_reason() {
-  phase_line 2
-}
-
-# phase_line <number, from 0>: prints a line that set_phase wrote.
-phase_line() {
-  local noted=()
-  [[ ! -f "$phase_file" ]] || mapfile -t noted <"$phase_file"
-  printf '%s\n' "${noted[$1]:-}"
-}
-
-# postmaster_status: as postmaster.pid says: starting, stopping, standby, ready; nothing without the file.
-postmaster_status() {
-  if [[ -f "$data_dir/postmaster.pid" ]]; then
-    sed -n '8s/ *$//p' "$data_dir/postmaster.pid" 2>/dev/null || true # the file may have just been removed
-  fi
-}
-
-# system_identifier <data directory>: prints nothing if pg_control is missing or damaged.
-system_identifier() {
-  local control
-  if [[ -f "$1/global/pg_control" ]]; then
-    control="$(LC_ALL=C pg_controldata "$1" 2>&1)" || (($? < status_not_run)) ||
-      [[ "$control" == *'CRC checksum does not match'* ]] || return 1
-    if [[ "$control" != *'CRC checksum does not match'* && "$control" =~ 'Database system identifier:'\ *([0-9]+) ]]; then
-      printf '%s' "${BASH_REMATCH[1]}"
-    fi
-  fi
-}
-
-# own_system_identifier: the identifier recorded at the first start, whatever the data directory holds now.
-own_system_identifier() {
-  if [[ -s "$system_identifier_file" ]]; then
-    read_line "$system_identifier_file"
-  else
-    system_identifier "$data_dir"
-  fi
 }
 
 # The image's health check: PostgreSQL accepts connections and both workers of pgraft are alive.

@@ -2,8 +2,6 @@
 #
 # The source of a planned promotion (safety.md R46). While cluster/demoted names the target, PostgreSQL is not started.
 
-readonly demoted_file="$cluster_dir/demoted"
-
 command_demotion() {
   case "$1 $#" in
     'check 1') has_store || fail_as no-backups "this server has no backup settings; set backup, then deploy" ;;
@@ -12,10 +10,6 @@ command_demotion() {
     'lift 1') durable_remove "$demoted_file" ;;
     *) fail "use: pgraft-node demotion check, stop <target>, archive <timeline> <from> <to>, or lift" ;;
   esac
-}
-
-is_demoted() {
-  [[ -e "$demoted_file" ]]
 }
 
 # stop_demoted <target>: prints the position of the data, which is final.

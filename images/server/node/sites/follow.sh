@@ -9,8 +9,6 @@
 #   cluster/follow/history  the newest timeline, and then its history
 #   cluster/follow/fault    why the data cannot follow any more
 
-readonly follow_dir="$cluster_dir/follow"
-readonly source_file="$follow_dir/source"
 readonly follow_fault_file="$follow_dir/fault"
 readonly follow_work_dir="$socket_dir/follow"
 readonly spool_dir="$version_dir/main.spool" # WAL that PostgreSQL has not asked for yet
@@ -27,10 +25,6 @@ command_follow() {
     metrics) print_follow_metrics ;;
     *) fail "'$1' is nothing that follow does; use set, poll, status or metrics" ;;
   esac
-}
-
-is_following() {
-  [[ -e "$source_file" ]]
 }
 
 # use_source: points the functions of a restore to the source's archive. Only for a process that does nothing else.

@@ -7,17 +7,6 @@ readonly site_round_seconds=15
 readonly note_seconds=5 # a change of the backup settings, or a destroy, waits no longer
 readonly outlived_seconds=120 # a primary goes on for a moment after the note of another server, or of a destroy
 
-has_s3_store() {
-  has_store && [[ "$(store_option "$store_dir" type)" == s3 ]]
-}
-
-# beside_archive <directory of store.conf> <seconds> <command of pgBackRest...>: for the files there, which are not encrypted.
-beside_archive() {
-  local path
-  path="$(store_option "$1" path)"
-  timeout --kill-after=1 "$2" pgbackrest --config-include-path="$1" --repo1-path="$(dirname "$path")" --repo1-cipher-type=none "${@:3}"
-}
-
 # watch_site: a child of the entry point. It has a process of its own, because a backup may take hours.
 watch_site() {
   local next_sign=0

@@ -6,7 +6,6 @@
 #   18/upgrade/ready   on a standby: it may be committed elsewhere, so only a deploy decides
 #   18/main            committed. 17 shares its files with it, and is never started again
 
-readonly upgrade_mark_file="$upgrade_dir/marked" # the ids of the servers, the primary first
 readonly upgrade_ready_file="$upgrade_dir/ready"
 readonly upgraded_dir="$upgrade_dir/main"
 readonly upgrade_work_dir="$socket_dir/upgrade" # every process of a step has it open
@@ -39,10 +38,6 @@ command_upgrade() {
       ;;
     *) fail "'$1' is nothing that upgrade does; use session, send, receive, abandon, commit, undo or rehearse" ;;
   esac
-}
-
-is_upgrade_marked() {
-  [[ -e "$upgrade_mark_file" ]]
 }
 
 is_upgrade_committed() {

@@ -75,3 +75,12 @@ measure_room() {
   ((reserve_bytes >= 128 * megabyte)) || reserve_bytes=$((128 * megabyte))
   ((reserve_bytes <= 512 * megabyte)) || reserve_bytes=$((512 * megabyte))
 }
+
+# remove_temporary_files: those of queries and of temporary tables. PostgreSQL would remove both, but only at its start.
+remove_temporary_files() {
+  [[ -d "$data_dir/base" ]] || return 0
+  lock_data
+  find "$data_dir/base" -mindepth 2 -regextype posix-extended \
+    -regex '.*/base/(pgsql_tmp/pgsql_tmp.*|[0-9]+/t[0-9]+_[0-9]+(_[a-z]+)?(\.[0-9]+)?)' -delete 2>/dev/null || true
+  unlock_data
+}

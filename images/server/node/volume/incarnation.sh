@@ -80,14 +80,6 @@ find_refusal() {
   fi
 }
 
-# other_version <volume>: prints a refusal if the data there is of a newer PostgreSQL than the image has. The Raft state
-# beside it would otherwise pass for that of a server that has lost its data.
-other_version() {
-  ((PG_MAJOR < newer_major)) && compgen -G "$1/$newer_major/main*" >/dev/null || return 0
-  printf 'the volume has data of PostgreSQL %s, which PostgreSQL %s cannot read; it was not touched: set postgresVersion to %s' \
-    "$newer_major" "$PG_MAJOR" "$newer_major"
-}
-
 foreign_version() {
   printf 'the data in %s is of PostgreSQL %s, not %s; it was not touched: move it away, or run it with its own version' \
     "$data_dir" "$(read_line "$data_dir/PG_VERSION")" "$major"
@@ -227,4 +219,9 @@ commits_damage() {
   [[ ! -f "$path" ]] || size="$(stat -c %s "$path")"
   ((size >= ((newest & 0xfffff) / 32768 + 1) * 8192)) ||
     printf '%s is cut off or missing' "$path"
+}
+
+# reinit_remedy: what to do about damaged data.
+reinit_remedy() {
+  printf 'npm run reinit -- %s gets a new copy from the primary' "${PGRAFT_NAME:-$HOSTNAME}"
 }

@@ -68,7 +68,7 @@ give_up(const PgraftHangView *view)
 
 /*
  * An immediate shutdown needs a postmaster that runs and can log, and waits five seconds for a child that hangs.  The
- * children of a killed one exit, or the entry point kills them (node/postgres/prepare.sh).
+ * children of a killed one exit, or the entry point kills them (node/volume/data-lock.sh).
  */
 static void
 stop_server(const PgraftHangView *view)

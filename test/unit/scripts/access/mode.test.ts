@@ -79,10 +79,10 @@ describe('the reading, in a real shell,', () => {
   const read = async (onlyRunning = false) => readMode(prefix, servers.docker, { onlyRunning });
 
   it.each([
-    ['cluster/demoted', 'sites/demotion.sh', /demoted_file="\$cluster_dir\/demoted"/],
+    ['cluster/demoted', 'volume/modes.sh', /demoted_file="\$cluster_dir\/demoted"/],
     [
       'cluster/follow/source',
-      'sites/follow.sh',
+      'volume/modes.sh',
       /follow_dir="\$cluster_dir\/follow"[^]*source_file="\$follow_dir\/source"/,
     ],
   ])('finds the mark %s of %s, with one command a server', async (file, script, definition) => {
