@@ -244,5 +244,5 @@ check_history() {
   local stored own="$data_dir/pg_wal/${next_segment:0:8}.history"
   fetch_stored "$wal_path/$1" cat || return 0
   stored="$(decrypt "$inner_passphrase" <"$work/output" | tr '\0' '?')" &&
-    [[ "$stored" == "$(awk -v timeline=$((16#${1:0:8})) 'NF && $1 >= timeline { exit } 1' "$own")" ]] || state=damaged
+    [[ "$stored" == "$(history_before $((16#${1:0:8})) "$own")" ]] || state=damaged
 }

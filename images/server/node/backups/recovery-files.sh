@@ -149,7 +149,7 @@ keep_histories() {
     [[ ! "$name" < "${oldest:0:8}" && ! -e "$data_dir/pg_wal/archive_status/$name.ready" ]] || continue
     time="$(stored_time "$name" "$listing")"
     ((${time:--1} < newest_stop)) || continue
-    printf '%s\n' "$(awk -v timeline="$timeline" 'NF && $1 >= timeline { exit } 1' "$data_dir/pg_wal/$own.history")" >"$work/$name"
+    printf '%s\n' "$(history_before "$timeline" "$data_dir/pg_wal/$own.history")" >"$work/$name"
     [[ -z "$time" ]] || holds_same_history "$path" "$name" || continue
     output="$(store_command --no-archive-async archive-push "$work/$name" 2>&1)" ||
       fail "$(unwritten "$name" "$time"): $(store_problem "$output")"

@@ -26,3 +26,8 @@ stored_segments() {
 segment_size_of() {
   [[ "$(pg_controldata "$1")" =~ 'Bytes per WAL segment:'\ *([0-9]+) ]] && printf '%s' "${BASH_REMATCH[1]}"
 }
+
+# history_before <timeline, as a decimal number> <history file of it or of a later timeline>: prints that timeline's history.
+history_before() {
+  awk -v timeline="$1" 'NF && $1 >= timeline { exit } 1' "$2"
+}
