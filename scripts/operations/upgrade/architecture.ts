@@ -20,8 +20,12 @@ import { describeIndex, rebuildIndexes } from './indexes.js';
 /** Milliseconds. The survey takes a connection to each database. */
 const surveyDeadline = 600_000;
 
-/** A restore and a promotion have done this, unless an older release made them, or the volumes themselves were moved. */
-const changeText = `
+/**
+ * A restore and a promotion have done this, unless an older release made them, or the volumes themselves were moved.
+ * images/server/node/backups/architecture.sh has its own copy, because it runs before any program can connect. This one
+ * cannot come from there, because older images lack it. A test compares the two.
+ */
+export const changeText = `
   update ${architectureTable} set name = ${ownArchitecture}, former = name, rebuilt = '{}' where name <> ${ownArchitecture}`;
 
 /** Does nothing without a primary. It can be interrupted and repeated. @throws UserError */
