@@ -6,6 +6,7 @@ import { S3Store } from '../../test/support/s3-store.js';
 import { payload } from '../bulk.js';
 import { chooseCases } from '../choose.js';
 import { inTurns, type Benchmark, type Series, type Tools } from '../kit.js';
+import { printPeakMemory, sampleMemory } from '../memory.js';
 
 const unbundled = { version: '0.3.0', commit: '22943620' };
 const delay = 20;
@@ -58,9 +59,7 @@ const measured = (verb: string, command: string) => `
 #!/bin/bash
 PATH="\${PATH#/tmp/timed:}"
 [[ "\${!#}" == ${verb} ]] || exec pgbackrest "$@"
-while sleep 0.5; do
-  for pid in $(pgrep --exact pgbackrest); do cat /proc/$pid/smaps_rollup; done | awk '/^Pss_(Anon|Shmem):/ { sum += $2 } END { print sum + 0 }'
-done >/tmp/timed/memory 2>/dev/null &
+${sampleMemory('for pid in $(pgrep --exact pgbackrest); do cat /proc/$pid/smaps_rollup; done')}
 began=\${EPOCHREALTIME/./}
 pgbackrest "$@"
 status=$?
@@ -72,7 +71,7 @@ END
   rm -f /tmp/timed/time
   PATH="/tmp/timed:$PATH" pgraft-node ${command} >/dev/null
   cat /tmp/timed/time
-  sort -n /tmp/timed/memory | tail -n 1`;
+  ${printPeakMemory}`;
 
 const countRestored = (count: string) => `
   pg_ctl --silent --log /tmp/log --pgdata /var/lib/postgresql/*/main.restored --options '-c listen_addresses=' start

@@ -6,6 +6,7 @@ import { mustRun } from '../../test/support/shell.js';
 import { cases, deadline, inApp, noteRun, ratios, sizes, wideRows, type Size } from '../bulk.js';
 import { chooseCases } from '../choose.js';
 import { inTurns, type Benchmark, type Series } from '../kit.js';
+import { printPeakMemory, sampleMemory } from '../memory.js';
 
 const rowsPerUpdate = 2048;
 const data = '/var/lib/postgresql/17/main.restored';
@@ -31,14 +32,12 @@ const restores = {
 /** Prints the microseconds, the peak of the memory that is no file cache in kB, and the sum of the updates. */
 const measured = (restore: string) => `
   mkdir /tmp/store; cat >/tmp/store/store.conf
-  while sleep 0.5; do
-    cat /proc/[0-9]*/smaps_rollup 2>/dev/null | awk '/^Pss_(Anon|Shmem):/ { sum += $2 } END { print sum }'
-  done >/tmp/memory &
+  ${sampleMemory('cat /proc/[0-9]*/smaps_rollup')}
   began=\${EPOCHREALTIME/./}
   ${restore}
   echo $((\${EPOCHREALTIME/./} - began))
   kill $!
-  sort -n /tmp/memory | tail -n 1
+  ${printPeakMemory}
   ${control} --options '${plainServer}' start
   psql -XAt --dbname app --command 'SELECT sum(updates) FROM bulk'`;
 
