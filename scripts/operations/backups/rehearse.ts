@@ -65,7 +65,8 @@ export async function rehearse(
 }
 
 /**
- * Reads the bucket as a recovery from nothing does. A failure is no fault of the backup, and a new one would not mend it.
+ * Reads the bucket as a recovery from nothing does. A failure here does not mean that the backup is damaged, so
+ * taking a new backup would not help.
  *
  * @throws UserError if the bucket refuses that, or has lost the sealed key
  */
