@@ -149,7 +149,7 @@ verify_backups() {
     check_info "backup/pgraft/$backup/backup.manifest" "$manifest_passphrase"
     [[ "$state" != sound || "$(info_value "$manifest_passphrase" backup-label)" == "$backup" ]] || state=damaged
     if [[ "$state" == sound ]]; then
-      decrypt "$manifest_passphrase" <"$work/output" | perl "$node_library/manifest-files.pl" "$backup" >"$work/files" ||
+      decrypt "$manifest_passphrase" <"$work/output" | perl "$node_library/backups/manifest-files.pl" "$backup" >"$work/files" ||
         fail "the files of backup $backup could not be listed in $work; see whether the disk is full"
       grep -q "^bundle.*"$'\t'"$backup/" "$work/files" || verify_small_files "$backup"
       verify_files "$backup"
@@ -244,5 +244,5 @@ check_history() {
   local stored own="$data_dir/pg_wal/${next_segment:0:8}.history"
   fetch_stored "$wal_path/$1" cat || return 0
   stored="$(decrypt "$inner_passphrase" <"$work/output" | tr '\0' '?')" &&
-    [[ "$stored" == "$(awk -v timeline=$((16#${1:0:8})) 'NF && $1 >= timeline { exit } 1' "$own")" ]] || state=damaged
+    [[ "$stored" == "$(history_before $((16#${1:0:8})) "$own")" ]] || state=damaged
 }

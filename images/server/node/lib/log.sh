@@ -24,14 +24,6 @@ note() {
   printf '%(%F %T %Z)T pgraft-node: %s\n' -1 "$1" >&2
 }
 
-# set_phase <phase> [message] [reason]: records what `state` shows. The reason is one word for programs
-# (docs/internals/interfaces.md); the message is for people.
-set_phase() {
-  local phase="$1" message="${2:-}" reason="${3:-}"
-  printf '%s\n%s\n%s\n' "$phase" "${message//$'\n'/ }" "$reason" >"$phase_file.new"
-  mv -fT "$phase_file.new" "$phase_file"
-}
-
 # one_line <text>: the text without line ends.
 one_line() {
   printf '%s' "${1//$'\n'/ }"
@@ -79,7 +71,7 @@ log_size() {
 # of another version is refused, and stays as it is. The time in the name tells `logs` which container wrote a file.
 start_log_copy() {
   [[ -z "$(other_version "$volume_dir")" ]] || return 0
-  perl "$node_library/log-copy.pl" "$log_file" "$1" "$log_copy_dir" "$(date -u +%Y%m%d%H%M%S%3N)" \
+  perl "$node_library/lib/log-copy.pl" "$log_file" "$1" "$log_copy_dir" "$(date -u +%Y%m%d%H%M%S%3N)" \
     {volume_lock}<&- </dev/null >/dev/null 2>&1 &
   log_copy_pid=$!
 }
