@@ -12,8 +12,9 @@ const dockerignore = dockerignoreModule as unknown as (options: { ignorecase: bo
 const tagDigits = 12;
 
 /**
- * Hash the build context in `directory`: the paths, kinds, executable bits and contents of all files that .dockerignore
- * does not exclude. Times, owners, umask and locale have no effect, so a commit has the same hash on every machine.
+ * Hash the build context in `directory`: the paths, kinds and contents of all files that .dockerignore does not exclude.
+ * Times, owners, modes, line ends and the locale have no effect, so a commit has the same hash on every computer. A
+ * Windows drive shows every file as executable, and may have CRLF. The Dockerfiles therefore set modes and line ends.
  *
  * @returns 12 hex digits
  * @throws SettingsError when the directory has no Dockerfile
@@ -34,7 +35,7 @@ export function contentHash(directory: string): string {
 }
 
 /** Paths relative to `directory`, with `/`, sorted bytewise; directories do not count. */
-function contextFiles(directory: string): string[] {
+export function contextFiles(directory: string): string[] {
   const ignore = dockerignore({ ignorecase: false }).add(readIgnoreFile(directory));
   return (readdirSync(directory, { recursive: true }) as string[])
     .map((path) => path.replaceAll('\\', '/'))
@@ -52,7 +53,7 @@ function readIgnoreFile(directory: string): string {
 }
 
 function readEntry(path: string): { kind: string; content: Buffer } {
-  const status = lstatSync(path);
-  if (status.isSymbolicLink()) return { kind: 'link', content: Buffer.from(readlinkSync(path)) };
-  return { kind: (status.mode & 0o100) === 0 ? 'file' : 'executable', content: readFileSync(path) };
+  if (lstatSync(path).isSymbolicLink()) return { kind: 'link', content: Buffer.from(readlinkSync(path)) };
+  // latin1 keeps every other byte as it is
+  return { kind: 'file', content: Buffer.from(readFileSync(path, 'latin1').replaceAll('\r\n', '\n'), 'latin1') };
 }

@@ -7,8 +7,23 @@
 #
 # The options of apt spare it the translations, and a sync for each file. Only Docker Hub's base image has them.
 ARG BASE=debian:trixie-slim
+ARG PATCH_DATE=
+ARG PATCHED=${PATCH_DATE:+patched}
 
-FROM ${BASE} AS base
+# With the setting patchDate, all stages begin with this one, so a new date installs every package again. Without the
+# setting they begin with BASE itself, and keep their cache. The three images have the same stage, and share its layer.
+# By default apt only warns of a repository that it cannot read, and the image would then lack that repository's fixes.
+FROM ${BASE} AS patched
+ARG PATCH_DATE
+RUN [ -n "$PATCH_DATE" ] || exit 0; \
+    echo 'APT::Update::Error-Mode "any";' > /etc/apt/apt.conf.d/pgraft \
+ && apt-get -o Acquire::Languages=none update \
+ && DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Options::=--force-unsafe-io -o DPkg::Options::=--force-confold \
+      dist-upgrade -y --no-install-recommends \
+ && apt-get clean \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin
+
+FROM ${PATCHED:-$BASE} AS base
 ARG PG_MAJOR=17
 ENV PG_MAJOR=${PG_MAJOR}
 # Debian 13 has only PostgreSQL 17. Another version comes from the PostgreSQL project's repository, unless the base image
@@ -43,7 +58,8 @@ RUN localedef -i en_US -f UTF-8 en_US.UTF-8
 FROM compilers AS build
 COPY pgraft /src/pgraft
 # At most eight compilers, because a build beside a server has 2 GB of memory.
-RUN for version in $(seq 17 $PG_MAJOR); do \
+RUN find /src/pgraft -type f -exec sed -i 's/\r$//' {} + \
+ && for version in $(seq 17 $PG_MAJOR); do \
       options="-C /src/pgraft PG_CONFIG=/usr/lib/postgresql/$version/bin/pg_config" \
       && make --silent $options clean \
       && make $options -j"$(($(nproc) < 8 ? $(nproc) : 8))" \
@@ -101,13 +117,15 @@ RUN if [ -n "$PACKAGES" ]; then \
       && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/debconf/*-old /var/log/apt /var/log/*.log; \
     fi
 COPY earlier-libraries.sh /tmp/
-RUN bash /tmp/earlier-libraries.sh && rm /tmp/earlier-libraries.sh
+RUN sed -i 's/\r$//' /tmp/earlier-libraries.sh && bash /tmp/earlier-libraries.sh && rm /tmp/earlier-libraries.sh
 ENV LANG=C.UTF-8 PATH=/usr/lib/postgresql/$PG_MAJOR/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin
 COPY --from=build /usr/lib/locale/locale-archive /usr/lib/locale/locale-archive
 COPY --from=build /out/ /
 COPY node /usr/local/lib/pgraft-node
-# COPY keeps the modes that the umask gave the sources, and the image's tag does not cover them.
-RUN chmod -R u=rwX,go=rX /usr/local/lib/pgraft-node \
+# COPY keeps the modes and the line ends of the checkout, and the image's tag covers neither.
+RUN find /usr/local/lib/pgraft-node -type f -exec sed -i 's/\r$//' {} + \
+ && chmod -R a=,u=rwX,go=rX /usr/local/lib/pgraft-node \
+ && chmod 755 /usr/local/lib/pgraft-node/pgraft-* \
  && ln -s ../lib/pgraft-node/pgraft-node /usr/local/bin/pgraft-node \
  && ln -s ../lib/pgraft-node/pgraft-archive /usr/local/bin/pgraft-archive \
  && ln -s ../lib/pgraft-node/pgraft-pgbackrest /usr/local/bin/pgbackrest \

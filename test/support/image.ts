@@ -19,6 +19,7 @@ import {
 } from '../../cluster/image-tag.js';
 import { defaultVersion } from '../../cluster/postgres-version.js';
 import { major } from './postgres-version.js';
+import { releasedHash } from './released-hash.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const buildDeadline = 10 * 60_000;
@@ -51,7 +52,9 @@ export function ensureImageFor(settings: ImageSettings): string {
 
 /** As ensureImage(), for the pooler or the exporter. */
 export function ensureCompanionImage(companion: Companion, sources = root): string {
-  return buildImage(companionTag(companion, sources), () => [companionContext(companion, sources)]);
+  const context = companionContext(companion, sources);
+  const tag = buildImage(companionTag(companion, sources), () => [context]);
+  return sources === root ? tag : alsoAsReleased(tag, context);
 }
 
 /** Those of `docker build` for the servers' Dockerfile. Builds the base image with PostgreSQL 18 if they name it. */
@@ -74,7 +77,15 @@ export function beginImage(): void {
 /** The server's image from the sources of any version. The released ones have it in `image`. */
 export function buildImageOf(sources: string): string {
   const context = existsSync(imageContext(sources)) ? imageContext(sources) : join(sources, 'image');
-  return buildImage(`${latestImage(defaultVersion)}-${contentHash(context)}`, () => [context]);
+  const tag = buildImage(`${latestImage(defaultVersion)}-${contentHash(context)}`, () => [context]);
+  return alsoAsReleased(tag, context);
+}
+
+/** Adds the tag under which a released program looks for the image of `context`. @returns `tag` */
+function alsoAsReleased(tag: string, context: string): string {
+  const { status, stderr } = run(['docker', 'tag', tag, tag.replace(/[0-9a-f]{12}$/, releasedHash(context))]);
+  if (status !== 0) throw new Error(`tagging ${tag} failed: ${stderr}`);
+  return tag;
 }
 
 /** @param args of `docker build`, asked for unless the image is there */

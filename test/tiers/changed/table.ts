@@ -66,7 +66,10 @@ export const table: readonly Row[] = [
     everything: 'it configures the whole project',
   },
 
-  { paths: ['*.md', 'docs/*.png', 'docs/*.svg', 'LICENSE', '.prettierignore', '.editorconfig'], checks: [] },
+  {
+    paths: ['*.md', 'docs/*.png', 'docs/*.svg', 'LICENSE', '.prettierignore', '.editorconfig', '.gitattributes'],
+    checks: [],
+  },
   { paths: ['.github/*', 'docs/*.yml'], checks: ['actionlint', 'unused code'] },
   { paths: ['.clang-format'], checks: ['clang-format'] },
   { paths: ['eslint.config.mjs'], checks: typescript, tests: ['unit/scripts/access/lint'] },

@@ -1,8 +1,19 @@
-import { chmodSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { contentHash } from '../../../cluster/content-hash.js';
+import { moveToWindows } from '../../cluster/patching/checkout.js';
 
 describe('the content hash', () => {
   let context: string;
@@ -33,7 +44,7 @@ describe('the content hash', () => {
     return contentHash(context) !== before;
   };
 
-  it('changes with content, name, mode and kind of a file', () => {
+  it('changes with content, name and kind of a file', () => {
     expect(
       changes(() => {
         write('node/run', '#!/bin/sh\n');
@@ -42,11 +53,6 @@ describe('the content hash', () => {
     expect(
       changes(() => {
         renameSync(join(context, 'node/run'), join(context, 'node/go'));
-      }),
-    ).toBe(true);
-    expect(
-      changes(() => {
-        chmodSync(join(context, 'node/go'), 0o755);
       }),
     ).toBe(true);
     expect(
@@ -87,6 +93,13 @@ describe('the content hash', () => {
         mkdirSync(join(context, 'empty'));
       }),
     ).toBe(false);
+  });
+
+  it.each(['server', 'pooler', 'exporter'])('of images/%s is the same on a Windows drive', (name) => {
+    cpSync(join(import.meta.dirname, '../../../images'), join(context, 'images'), { recursive: true });
+    const before = contentHash(join(context, 'images', name));
+    moveToWindows(context);
+    expect(contentHash(join(context, 'images', name))).toBe(before);
   });
 
   it('minds the case of names, as Docker does', () => {
