@@ -25,7 +25,7 @@ export const commands = {
   'rotate-key': 'change the key that the servers prove to each other',
   'rotate-password': 'give a role a new generated password',
   'rotate-tls': "replace the cluster's TLS certificate and its key",
-  'update-postgres': 'find the newest minor release of PostgreSQL, and say how to deploy it',
+  'update-postgres': 'find newer releases of PostgreSQL and the other packages, and say how to deploy them',
   recover: 'the last resort, when no majority can come back',
   adopt: 'take over a running cluster whose Terraform state is lost',
   destroy: 'remove a standalone cluster with all its data',

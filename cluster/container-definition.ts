@@ -20,6 +20,7 @@ import {
   definitionLabel,
   nodeLabel,
   packagesLabel,
+  patchLabel,
   peerEndpoint,
   releaseLabel,
   type ClusterTopology,
@@ -50,6 +51,7 @@ export function containerDefinition(spec: NodeSpec, settings: ClusterSettings, i
       // Docker changes a limit in place but cannot lift one: a changed label replaces the container
       ...(settings.memory === undefined ? [] : [{ label: 'pgraft.memory', value: 'limited' }]),
       // the image tag contains these only as a hash
+      ...(settings.patchDate === undefined ? [] : [{ label: patchLabel, value: settings.patchDate }]),
       ...(settings.postgresRelease === undefined ? [] : [{ label: releaseLabel, value: settings.postgresRelease }]),
       ...(settings.packages.length === 0 ? [] : [{ label: packagesLabel, value: settings.packages.join(',') }]),
       ...(spec.address === undefined ? [] : addressLabels(spec)),

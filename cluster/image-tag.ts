@@ -6,7 +6,7 @@ import { defaultVersion, oldestVersion } from './postgres-version.js';
 import type { ClusterSettings } from './settings/schema.js';
 
 /** The settings that choose the image. */
-export const imageSettings = ['postgresVersion', 'packages', 'postgresRelease'] as const;
+export const imageSettings = ['postgresVersion', 'packages', 'postgresRelease', 'patchDate'] as const;
 
 export type ImageSettings = Partial<Pick<ClusterSettings, (typeof imageSettings)[number]>>;
 
@@ -41,7 +41,20 @@ export function buildArgumentsOf(settings: ImageSettings): Record<string, string
     ...(postgresRelease !== undefined && { POSTGRES_RELEASE: postgresRelease }),
     ...(postgresVersion !== oldestVersion && { PG_MAJOR: String(postgresVersion) }),
     ...(usesForky(postgresVersion) && { BASE: forkyImage }),
+    ...patchArgumentsOf(settings),
   };
+}
+
+type PatchSettings = Pick<ImageSettings, 'patchDate'>;
+
+/** The arguments that all three Dockerfiles take. */
+export function patchArgumentsOf({ patchDate }: PatchSettings): Record<string, string> {
+  return patchDate === undefined ? {} : { PATCH_DATE: patchDate };
+}
+
+/** The inverse, for hooks. The servers' stored declaration has no field for the date, because releases must read it. */
+export function patchSettingsOf(server: { readonly buildArguments: Readonly<Record<string, string>> }): PatchSettings {
+  return { patchDate: server.buildArguments['PATCH_DATE'] };
 }
 
 /** Those arguments as options of `docker build`. */
@@ -50,8 +63,8 @@ export function buildOptionsOf(buildArguments: Readonly<Record<string, string>>)
 }
 
 /**
- * The tag for the current build context: `postgres-pgraft:<version>-<12 hex digits>`. Extra Debian packages or a
- * PostgreSQL release add `-<8 hex digits>`.
+ * The tag for the current build context: `postgres-pgraft:<version>-<12 hex digits>`. Extra Debian packages, a
+ * PostgreSQL release or a patch date add `-<8 hex digits>`.
  */
 export function imageTag(root: string, settings: ImageSettings = {}): string {
   const { postgresVersion = defaultVersion, packages = [], postgresRelease } = settings;
@@ -61,6 +74,11 @@ export function imageTag(root: string, settings: ImageSettings = {}): string {
     ...(postgresRelease === undefined ? [] : [`postgresql-${postgresVersion}=${postgresRelease}`]),
     ...(usesForky(postgresVersion) ? [forkyImage] : []),
   ];
+  return withSuffix(tag, asked, settings);
+}
+
+function withSuffix(tag: string, others: readonly string[], { patchDate }: PatchSettings): string {
+  const asked = [...others, ...(patchDate === undefined ? [] : [`PATCH_DATE=${patchDate}`])];
   if (asked.length === 0) return tag;
   return `${tag}-${createHash('sha256').update(asked.join(' ')).digest('hex').slice(0, 8)}`;
 }
@@ -73,12 +91,12 @@ export function companionContext(companion: Companion, root: string): string {
   return join(root, 'images', companion);
 }
 
-/** The tag for a companion's current build context. */
-export function companionTag(companion: Companion, root: string): string {
-  return `postgres-pgraft-${companion}:${contentHash(companionContext(companion, root))}`;
+/** The tag for a companion's current build context. A patch date adds `-<8 hex digits>`. */
+export function companionTag(companion: Companion, root: string, settings: PatchSettings = {}): string {
+  return withSuffix(`postgres-pgraft-${companion}:${contentHash(companionContext(companion, root))}`, [], settings);
 }
 
-/** The tag without the suffix for packages and release. */
+/** The tag without the suffix for packages, release and patch date. */
 export function contentOf(tag: string): string {
   return tag.replace(/(-[0-9a-f]{12})-[0-9a-f]{8}$/, '$1');
 }

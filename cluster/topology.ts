@@ -49,6 +49,9 @@ export const packagesLabel = 'pgraft.packages';
 /** Docker label of a node's container; its value is the requested PostgreSQL release, if any. */
 export const releaseLabel = 'pgraft.postgres';
 
+/** Docker label of a node's container; its value is the setting patchDate, if that is set. */
+export const patchLabel = 'pgraft.patched';
+
 /** Docker label that a node's container inherits from its image; its value tells how that rewinds (images/server/Dockerfile). */
 export const rewindLabel = 'pgraft.rewind';
 

@@ -68,7 +68,7 @@ export class Companions extends Construct {
   #atOnce(site: CompanionSite, { companion, containers }: Kind): Declared {
     const { context, guard } = site;
     const { prefix, nodes, machines } = context.cluster;
-    const tag = companionTag(companion, context.program);
+    const tag = companionTag(companion, context.program, site.settings);
     const image = declareHook(this, {
       context,
       input: { hook: `${companion}-image`, prefix },
@@ -87,7 +87,7 @@ export class Companions extends Construct {
   #oneMachineAtATime(site: CompanionSite, { containers }: Kind): Declared {
     const { context, guard } = site;
     const { prefix, nodes } = context.cluster;
-    const tag = companionTag('pooler', context.program);
+    const tag = companionTag('pooler', context.program, site.settings);
     const rolls: TerraformResource[] = [];
     const parts = nodes.map(({ id: node }) => {
       const scope = new Construct(this, onMachine('hooks', node));

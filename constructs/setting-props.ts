@@ -110,6 +110,12 @@ export interface PgraftSettings {
    */
   readonly postgresRelease?: string | undefined;
   /**
+   * A day such as `2027-01-05`. A new value builds all images again with Debian's security fixes. The command
+   * `update-postgres` prints it.
+   * @default - the images keep the packages that they were first built with
+   */
+  readonly patchDate?: string | undefined;
+  /**
    * Settings of postgresql.conf by name, such as `{ work_mem: '64MB' }`. Those that belong to the cluster are refused.
    * @default - PostgreSQL's
    */

@@ -6,11 +6,12 @@ import * as z from 'zod';
 import { defaultPorts, portsInside } from '../endpoints.js';
 import { exporterSettings } from '../exporter.js';
 import { versionOfImage } from '../image-tag.js';
+import { patchDate } from '../patch-date.js';
 import { poolerSettings } from '../pooler.js';
 import { defaultMaxUpgradePause, defaultVersion, newestVersion, oldestVersion } from '../postgres-version.js';
 import { preferredPrimarySetting } from '../preferred-primary.js';
 import { reportVariable } from '../report-replicas.js';
-import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
+import { maximumNodes, packagesLabel, patchLabel, releaseLabel } from '../topology.js';
 import { allowFromSetting } from './allow-from.js';
 import { backupSettings } from './backup.js';
 import { databasesSettings, dropDatabasesSettings, rolesSettings } from './catalog.js';
@@ -236,6 +237,16 @@ const entries = {
     propDefault: 'the one that the image was first built with',
     // without the label, withReleases() shows the running release
     review: inLabel(releaseLabel),
+  },
+  patchDate: {
+    variable: 'PGRAFT_PATCH_DATE',
+    schema: patchDate.optional(),
+    form: asText,
+    description:
+      "A day such as `2027-01-05`. A new value builds all images again with Debian's security fixes. The command `update-postgres` prints it",
+    propDefault: 'the images keep the packages that they were first built with',
+    see: 'deploys.md#security-fixes',
+    review: inLabel(patchLabel),
   },
   postgresSettings: {
     variable: 'PGRAFT_POSTGRES_SETTINGS',

@@ -292,6 +292,17 @@ export interface Unchecked {
   readonly problem: string;
 }
 
+/** An image that containers of the cluster run on one engine. */
+export interface ImageAge {
+  readonly kind: 'server' | 'pooler' | 'exporter';
+  readonly image: string;
+  /** @default - it is on the local engine */
+  readonly machine?: number;
+  /** When the build installed Debian's packages (ISO 8601), and the whole days since. Null if that is not known. */
+  readonly packagesInstalled: string | null;
+  readonly days: number | null;
+}
+
 export interface VersionView {
   readonly program: string;
   /** The highest among `servers`; null if none of them has one. */

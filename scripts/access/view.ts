@@ -15,6 +15,7 @@ import type {
   TakeoverFacts,
   Unchecked,
   VersionView,
+  ImageAge,
 } from './view-details.js';
 import type { ArchitectureChange } from './architecture.js';
 import type { MachineView } from './docker.js';
@@ -38,6 +39,8 @@ export interface ClusterView {
   readonly provider?: 'registry' | 'embedded' | undefined;
   /** Of pgraft-cluster; undefined if not read. */
   readonly version?: VersionView;
+  /** Only the command status reads them. */
+  readonly images?: readonly ImageAge[];
   /** Every server that Docker or the Raft group knows, by id. */
   readonly nodes: readonly NodeView[];
   /** Those of `hosts`, in all states. @default - the cluster runs on the local engine */

@@ -6,8 +6,10 @@ import { messageOf, UserError } from '../lib/errors.js';
 import { creatingCommand } from '../lib/own-stack.js';
 import { terminalLine } from '../lib/terminal-text.js';
 import { problemsOf } from './health.js';
-import { withLive } from '../access/open.js';
+import { answering } from '../access/docker.js';
+import { withLive, type Live } from '../access/open.js';
 import { paintFor } from './format.js';
+import { readImageAges } from './image-ages.js';
 import { readStatus } from './read-status.js';
 import { openScreen } from './screen.js';
 import { statusJson, statusPage } from './status-page.js';
@@ -25,7 +27,7 @@ const refreshEvery = 1_000;
 /** Prints the status. @returns the exit status: 0 healthy, 1 not healthy, 2 no cluster */
 export async function printStatus(shown: Shown, { json = false }: { json?: boolean } = {}): Promise<number> {
   return withLive(shown, async (live) => {
-    const view = await readStatus(live);
+    const view = await readWithImages(live);
     if (view === undefined) {
       console.error(noClusterMessage(shown));
       return 2;
@@ -73,12 +75,17 @@ export async function watchStatus(shown: Shown): Promise<number> {
   /** Reconnects for each frame, because the cluster may have been recreated with another password. */
   async function frame(): Promise<string> {
     try {
-      const view = await withLive(shown, readStatus);
+      const view = await withLive(shown, readWithImages);
       return view === undefined ? `${header()}\n\n${noClusterMessage(shown)}` : watchPage(view);
     } catch (error) {
       return `${header()}\n\n${paint.bad(terminalLine(messageOf(error)))}`;
     }
   }
+}
+
+async function readWithImages(live: Live): Promise<ClusterView | undefined> {
+  const view = await readStatus(live);
+  return view && { ...view, images: await readImageAges(live.prefix, answering(live.docker, view).engines) };
 }
 
 function header(): string {

@@ -6,6 +6,7 @@ import { failoverSafety, failoverSentence } from './failover.js';
 import { downSince, healthSentence, problemsOf, quorumOf, unescapedProblemsOf } from './health.js';
 import { votesWhileStarting } from './starting-standby.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
+import { imageAgeLines } from './image-ages.js';
 import { unaskedLeader } from './machine-advice.js';
 import { machineLines, machinesThatMayFail } from './machines.js';
 import { exporterLine, exportersIn, poolerLines } from './sidecars.js';
@@ -232,6 +233,7 @@ function summaryLines(view: ClusterView, paint: Paint): string[] {
     ...(standbyOf(view) === undefined ? [`Quorum: ${up} of ${voters} voters answer, ${needed} needed`] : []),
     ...(view.provider === undefined ? [] : [`Provider: ${view.provider}`]),
     ...versionLines(view),
+    ...imageAgeLines(view),
     ...protectionLines(view),
     ...verificationLines(view),
     problems.length === 0 ? paint.good(sentence) : paint.bad(sentence),

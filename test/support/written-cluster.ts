@@ -39,10 +39,19 @@ export class WrittenCluster {
     this.#nodes = nodesOf(context);
   }
 
-  /** Bring a cluster up, and write to it: with four clients, and a row in 100 ms each at most, unless told otherwise. */
-  static async open(context: Context, manner: Manner = {}): Promise<WrittenCluster> {
+  /**
+   * Bring a cluster up, and write to it: with four clients, and a row in 100 ms each at most, unless told otherwise.
+   *
+   * @param prepare edits the project before its first deploy
+   */
+  static async open(
+    context: Context,
+    manner: Manner = {},
+    prepare?: (project: ClusterProject) => void,
+  ): Promise<WrittenCluster> {
     const project = await ClusterProject.open(context);
     try {
+      prepare?.(project);
       await project.mustStart({}, { deadline: deployDeadline });
       const secrets = readSecrets(project.file('secrets.json'));
       if (secrets === undefined) throw new Error(`npm start has left no ${project.file('secrets.json')}`);

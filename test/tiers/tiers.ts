@@ -61,6 +61,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'bad-input examples first-steps foreign-files hardening package page pooler pooler-logins pooler-page pooler-switchover shared-defaults terminals',
     ),
   },
+  patching: { long: ['cluster/patching'] },
   'ordinary-work': { long: ['cluster/ordinary-work'] },
   identity: { long: inside('cluster', 'identity protection') },
   clients: { long: ['cluster/clients', 'cluster/tls'] },

@@ -104,11 +104,15 @@ export async function prepareRestore(
   // the servers of a release do not have the archive's own
   const { packages, preloadLibraries, postgresVersion, postgresRelease } = settings;
   const source = archive.source ?? { packages, preloadLibraries, postgresVersion, postgresRelease };
-  const inherited = withOwnCertificate(inheritedSettings({ source }, load()), archive, as);
+  const inherited = {
+    ...withOwnCertificate(inheritedSettings({ source }, load()), archive, as),
+    // no archive records it, and a copy of an app's cluster does not read the app's props
+    ...(settings.patchDate !== undefined && load().patchDate === undefined && { patchDate: settings.patchDate }),
+  };
   // a variable would override the archive's version of PostgreSQL, or what belongs to that
   for (const key of inherited.postgresVersion === undefined ? [] : imageSettings) {
     const name = variableOf(key);
-    if (process.env[name]) process.env[name] = variables[name] = String(inherited[key] ?? '');
+    if (process.env[name] && key !== 'patchDate') process.env[name] = variables[name] = String(inherited[key] ?? '');
   }
   const volume = volumeName(as, firstServerId(live.docker));
   const [engine] = live.docker.engines;

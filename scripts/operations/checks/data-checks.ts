@@ -4,6 +4,7 @@ import { withLive } from '../../access/open.js';
 import { UserError } from '../../lib/errors.js';
 import { merged } from '../../preflight/findings.js';
 import { expectUpgradable, previewUpgrade, type VersionChange } from '../upgrade/check.js';
+import { findCollationChanges } from './collation-changes.js';
 import { findLostDependencies } from './lost-dependencies.js';
 import { findServerObstacles } from './obstacles.js';
 import type { PendingDeploy } from './pending-deploy.js';
@@ -29,7 +30,12 @@ export async function checkData(deploy: PendingDeploy): Promise<RuleFindings> {
   const staying = containers.filter(({ node }) => cluster.definitions[node] !== undefined);
   const lost = await findLostDependencies(cluster.server, { containers: staying, answering, isBuilt }, deploy);
   const room = await checkWorkerRoom(cluster, { containers: staying, volumes, facts, isBuilt }, docker);
-  return { ...merged(obstacles, lost, room), restarts, warnings: warnings.concat(room.warnings ?? []) };
+  const sorting = isBuilt ? await findCollationChanges(cluster.server.image, staying, docker) : {};
+  return {
+    ...merged(obstacles, lost, room, sorting),
+    restarts,
+    warnings: warnings.concat(room.warnings ?? [], sorting.warnings ?? []),
+  };
 }
 
 export async function checkUpgrade(deploy: PendingDeploy): Promise<RuleFindings> {

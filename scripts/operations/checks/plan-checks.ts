@@ -2,7 +2,7 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
-import { companionTag } from '../../../cluster/image-tag.js';
+import { companionTag, patchSettingsOf } from '../../../cluster/image-tag.js';
 import { exportersOf } from '../../../cluster/topology.js';
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
@@ -149,7 +149,10 @@ async function unbuiltCompanions({ cluster, docker }: PendingDeploy): Promise<st
   const unbuilt: string[] = [];
   for (const companion of ['pooler', 'exporter'] as const) {
     const isNeeded = (companion === 'pooler' ? (cluster.poolers ?? []) : exportersOf(cluster)).length > 0;
-    if (isNeeded && !(await hasImage(companionTag(companion, programDirectory), docker))) {
+    if (
+      isNeeded &&
+      !(await hasImage(companionTag(companion, programDirectory, patchSettingsOf(cluster.server)), docker))
+    ) {
       unbuilt.push(`Whether the image of the ${companion} builds: it is not built yet.`);
     }
   }

@@ -6,6 +6,8 @@ import {
   companionTag,
   imageContext,
   latestImage,
+  patchArgumentsOf,
+  patchSettingsOf,
   versionOfImage,
   type Companion,
 } from '../../../cluster/image-tag.js';
@@ -66,10 +68,16 @@ export async function rebuildDeployedImage({ prefix, server }: HookCluster, tool
 }
 
 /** Like buildImage, for the pooler or the exporter. Several hooks call it at once, and the first does the work. */
-export async function buildCompanionImage(prefix: string, companion: Companion, tools: BuildTools): Promise<void> {
-  const image = companionTag(companion, programDirectory);
+export async function buildCompanionImage(
+  { prefix, server }: Pick<HookCluster, 'prefix' | 'server'>,
+  companion: Companion,
+  tools: BuildTools,
+): Promise<void> {
+  const patch = patchSettingsOf(server);
+  const image = companionTag(companion, programDirectory, patch);
+  const options = buildOptionsOf(patchArgumentsOf(patch));
   const context = companionContext(companion, programDirectory);
-  const work = async () => provide(`the ${companion}'s image`, { image, context, options: [] }, tools);
+  const work = async () => provide(`the ${companion}'s image`, { image, context, options }, tools);
   await withStepLock(prefix, `${companion}-image`, work, patience);
 }
 

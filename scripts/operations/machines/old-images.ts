@@ -3,7 +3,7 @@
  * keep what a cluster runs and what it would go back to, also from the deploys of another cluster.
  */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { companionTag } from '../../../cluster/image-tag.js';
+import { companionTag, patchSettingsOf } from '../../../cluster/image-tag.js';
 import { exportersOf } from '../../../cluster/topology.js';
 import type { Engine } from '../../access/engine.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
@@ -20,8 +20,12 @@ export async function removeOldImages(cluster: HookCluster, docker: Engines, rep
   if (cluster.machines === undefined) return;
   const images = [
     cluster.server.image,
-    ...(cluster.poolers === undefined ? [] : [companionTag('pooler', programDirectory)]),
-    ...(exportersOf(cluster).length === 0 ? [] : [companionTag('exporter', programDirectory)]),
+    ...(cluster.poolers === undefined
+      ? []
+      : [companionTag('pooler', programDirectory, patchSettingsOf(cluster.server))]),
+    ...(exportersOf(cluster).length === 0
+      ? []
+      : [companionTag('exporter', programDirectory, patchSettingsOf(cluster.server))]),
   ];
   const tidy = async (engine: Engine) => {
     try {

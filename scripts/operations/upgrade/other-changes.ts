@@ -2,6 +2,7 @@
 import { declarationHash } from '../../../cluster/declaration.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isActive } from '../../../cluster/hosts.js';
+import { patchSettingsOf } from '../../../cluster/image-tag.js';
 import { oldestVersion, packageFor } from '../../../cluster/postgres-version.js';
 import { reportReplicasAmong } from '../../../cluster/report-replicas.js';
 import type { AppliedDeclaration } from '../../access/declaration-record.js';
@@ -31,5 +32,6 @@ function besidesVersion(cluster: HookCluster): string {
   const packages = cluster.server.buildArguments['PACKAGES']?.split(' ') ?? [];
   const names = new Set(packages.map((name) => packageFor(name, oldestVersion)));
   const server = { ...cluster.server, image: '', buildArguments: { PACKAGES: [...names].sort().join() } };
-  return declarationHash({ cluster: { ...cluster, server, definitions: {} } });
+  const { patchDate = '' } = patchSettingsOf(cluster.server);
+  return declarationHash({ cluster: { ...cluster, server, definitions: {} } }) + patchDate;
 }

@@ -136,6 +136,10 @@ it("update-postgres names the prop for an app's cluster, which reads no settings
     findReleases: async () => Promise.resolve({ installed: '17.6-1', newest: '17.7-1' }),
     requestRelease,
   }));
+  vi.doMock('../../../../scripts/access/running-images.js', async (original) => ({
+    ...(await original<object>()),
+    imagesOn: async () => Promise.resolve([]),
+  }));
   const log = vi.spyOn(console, 'log').mockReturnValue();
   await find();
   await (await import('../../../../scripts/commands/update-postgres.js')).run();

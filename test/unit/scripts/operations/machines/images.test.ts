@@ -1,8 +1,9 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Machine } from '../../../../../cluster/hosts.js';
+import { companionTag } from '../../../../../cluster/image-tag.js';
 import { Engine } from '../../../../../scripts/access/engine.js';
-import { clusterDirectory } from '../../../../../scripts/lib/paths.js';
+import { clusterDirectory, programDirectory } from '../../../../../scripts/lib/paths.js';
 import { lineReport } from '../../../../../scripts/lib/report.js';
 import { isFree } from '../../../../../scripts/preflight/guards.js';
 import { buildCompanionImage, buildImage } from '../../../../../scripts/operations/machines/build-image.js';
@@ -13,6 +14,7 @@ import { silentReport } from '../../fakes.js';
 import { ScriptedMachines } from './scripted-machines.js';
 
 const { server } = clusterOn(threeMachines);
+const patched = { ...server, buildArguments: { PATCH_DATE: '2027-01-05' } };
 
 async function provide(machines: ScriptedMachines): Promise<string[]> {
   const report = silentReport();
@@ -60,7 +62,11 @@ describe('the image on the machines', () => {
       report: silentReport(),
       local: new Engine('Docker', machines.transport(0)),
     };
-    await Promise.all([1, 2].map(async () => buildCompanionImage(prefix, companion, tools)));
+    await Promise.all([1, 2].map(async () => buildCompanionImage({ prefix, server: patched }, companion, tools)));
+    const tag = companionTag(companion, programDirectory, { patchDate: '2027-01-05' });
+    expect(readFileSync(machines.file(1, 'calls'), 'utf8')).toContain(
+      `--tag ${tag} --build-arg PATCH_DATE=2027-01-05 `,
+    );
     expect(readFileSync(machines.file(1, 'calls'), 'utf8').match(/^build/gm)).toHaveLength(1);
   });
 

@@ -32,6 +32,7 @@ describe('the declaration of an upgrade', () => {
     { packages: ['less'] },
     { postgresSettings: { work_mem: '8MB' } },
     { pooler: true },
+    { patchDate: '2027-01-05' },
     { dropDatabases: ['old'] },
   ])('may not also change %j', (given) => {
     expect(refusals(given)).toContain('it changes more than postgresVersion');

@@ -1,0 +1,63 @@
+/** How old the packages in the cluster's images are. Their age is no problem by itself, so it changes no verdict. */
+import { commandName } from '../../base/commands.mjs';
+import { UnreachableError } from '../access/docker-errors.js';
+import type { Engine } from '../access/engine.js';
+import { imageKinds, imagesOn, imageUsers, type RunningImage } from '../access/running-images.js';
+import type { ImageAge } from '../access/view-details.js';
+import type { ClusterView } from '../access/view.js';
+
+const day = 86_400_000;
+
+/** Matches a step of a Dockerfile that installs or upgrades packages. */
+const installs = /\bapt-get\b.* (install|dist-upgrade) /;
+
+/** The images on those of `engines` that answer. */
+export async function readImageAges(prefix: string, engines: readonly Engine[], now = Date.now()): Promise<ImageAge[]> {
+  const ageOf = async (running: RunningImage): Promise<ImageAge> => {
+    const { kind, image, engine } = running;
+    const time = await installationOf(running).catch(ifUnreachable(undefined));
+    return {
+      kind,
+      image,
+      ...(engine.machine && { machine: engine.machine.id }),
+      packagesInstalled: time === undefined ? null : new Date(time).toISOString(),
+      days: time === undefined ? null : Math.max(0, Math.floor((now - time) / day)),
+    };
+  };
+  const images = await Promise.all(engines.map(async (engine) => imagesOn(engine, prefix).catch(ifUnreachable([]))));
+  return Promise.all(images.flat().map(ageOf));
+}
+
+/** The image's own time would mislead: an image that is built today may have its packages from Docker's cache. */
+async function installationOf({ image, engine }: RunningImage): Promise<number | undefined> {
+  const format = '{{.CreatedAt}}\t{{.CreatedBy}}';
+  // the newest step comes first
+  const steps = await engine.rows(['image', 'history', '--no-trunc', '--human=false', '--format', format, image]);
+  const [created = ''] = steps.findLast(([, ...command]) => installs.test(command.join(' '))) ?? [];
+  const time = Date.parse(created);
+  return Number.isNaN(time) ? undefined : time;
+}
+
+function ifUnreachable<T>(value: T): (error: unknown) => T {
+  return (error) => {
+    if (error instanceof UnreachableError) return value;
+    throw error;
+  };
+}
+
+/** Names the oldest image of each kind. Pure. */
+export function imageAgeLines({ images, machines = [] }: ClusterView): string[] {
+  if (images === undefined) return [];
+  const ages = imageKinds.flatMap((kind) => {
+    const all = images.filter((one) => one.kind === kind).map(({ days }) => days);
+    if (all.length === 0) return [];
+    const days = Math.max(...all.map((one) => one ?? Infinity));
+    return `${imageUsers[kind]} ${days === Infinity ? 'not known' : `${days} ${days === 1 ? 'day' : 'days'}`}`;
+  });
+  const unread = machines.filter(
+    ({ id, state }) => state === 'active' && !images.some(({ machine }) => machine === id),
+  );
+  const rest = unread.length === 0 ? '' : `, without machine ${unread.map(({ id }) => id).join(', ')}`;
+  const text = ages.length === 0 ? 'not known' : `${ages.join(', ')}${rest}`;
+  return [`Age of the images: ${text} (${commandName('update-postgres')} looks for fixes)`];
+}
