@@ -44,7 +44,11 @@ export async function findNewerPackages(prefix: string, { engines }: Engines): P
     const { ok, stdout, problem } = await engine.runContainer(apt, { deadline });
     return ok ? { kind, image, newer: upgradesIn(stdout) } : { kind, image, newer: [], problem };
   };
-  return Promise.all(imageKinds.flatMap((kind) => distinct.filter((one) => one.kind === kind)).map(look));
+  const lookups: Lookup[] = [];
+  // one after the other, because apt competes with a server for the machine
+  for (const one of imageKinds.flatMap((kind) => distinct.filter((running) => running.kind === kind)))
+    lookups.push(await look(one));
+  return lookups;
 }
 
 /** apt prints `Inst <name> [<installed>] (<newest> <origin>)`, and leaves out the brackets for a new dependency. */
