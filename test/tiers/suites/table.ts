@@ -59,6 +59,7 @@ export const suites: readonly Suite[] = [
   },
   { name: 'machines', tests: ['hosts/systemd'] },
   { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
+  { name: 'images', tests: ['cluster/patching'] },
   {
     name: 'releases',
     tests: [
