@@ -313,7 +313,7 @@ describe('a disk for the data', () => {
 
 it('a destroy leaves no container, volume or network, once the data is no longer protected', async () => {
   reader.main = reader.main.replace('protectData: true', 'protectData: false');
-  await reader.type('npx pgraft-cluster deploy --yes');
+  await reader.type('npx pgraft-cluster deploy');
   await expectWhole();
   await application.load.end();
   await reader.type('terraform -chdir=cdktf.out/stacks/production destroy', 'yes\n');
