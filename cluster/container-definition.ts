@@ -1,5 +1,6 @@
 /** The declared containers and cluster as plain values, and the hashes that detect changes in them. Pure. */
 import { createHash } from 'node:crypto';
+import { declaredPackages } from './declared-packages.js';
 import { addressOf, portsInside } from './endpoints.js';
 import type { HookCluster } from './hook-input.js';
 import { endpointLabel, healthLabel } from './hosts.js';
@@ -31,6 +32,7 @@ const stopSeconds = 60;
 
 /** A node's container, without its volume, its network and its memory limit, which Docker changes in place. */
 export function containerDefinition(spec: NodeSpec, settings: ClusterSettings, image: string) {
+  const { packages } = declaredPackages(settings);
   const definition = {
     name: spec.container,
     hostname: spec.hostname,
@@ -51,7 +53,7 @@ export function containerDefinition(spec: NodeSpec, settings: ClusterSettings, i
       ...(settings.memory === undefined ? [] : [{ label: 'pgraft.memory', value: 'limited' }]),
       // the image tag contains these only as a hash
       ...(settings.postgresRelease === undefined ? [] : [{ label: releaseLabel, value: settings.postgresRelease }]),
-      ...(settings.packages.length === 0 ? [] : [{ label: packagesLabel, value: settings.packages.join(',') }]),
+      ...(packages.length === 0 ? [] : [{ label: packagesLabel, value: packages.join(',') }]),
       ...(spec.address === undefined ? [] : addressLabels(spec)),
     ],
     // the machine's firewall applies to a server in its network, but not to a published port
@@ -142,7 +144,9 @@ export function trialHash({
   reloadable,
   backup,
 }: Pick<HookCluster, 'server' | 'reloadable' | 'backup'>): string {
-  return definitionHash([server, reloadable, ...(backup === undefined ? [] : [backup.s3 ?? 'volume'])]);
+  // the place of a file has no effect on the image
+  const tried = { ...server, packageFiles: undefined };
+  return definitionHash([tried, reloadable, ...(backup === undefined ? [] : [backup.s3 ?? 'volume'])]);
 }
 
 /** A short hash of the definition's JSON. */
@@ -158,6 +162,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
   const { memory = 0 } = settings;
   const attributes = declaredAttributes(settings);
   const tls = declaredTls(settings, topology);
+  const { files } = declaredPackages(settings);
   return {
     ...topology,
     ...(settings.preferredPrimary !== undefined && { preferredPrimary: settings.preferredPrimary }),
@@ -168,6 +173,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
       memory,
       environment: containerDefinition(first, settings, image).env,
       ...(Object.keys(attributes).length > 0 && { attributes }),
+      ...(files.length > 0 && { packageFiles: files }),
     },
     reloadable: reloadableLines(settings),
     ...(settings.backup !== undefined && { backup: settings.backup }),

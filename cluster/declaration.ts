@@ -12,13 +12,17 @@ export interface Declaration {
   readonly catalog?: Catalog | undefined;
 }
 
-/** Without what is meant for one deploy alone: a restore or empty start, a risky shrink or upgrade, drops, and machines that are to go. */
+/**
+ * Without what is meant for one deploy alone: a restore or empty start, a risky shrink or upgrade, drops, machines that
+ * are to go, and the paths of package files.
+ */
 export function lastingPart({ cluster, catalog }: Declaration): Declaration {
   const machines = cluster.machines?.filter(isActive);
   return {
     cluster: {
       ...cluster,
       machines,
+      server: { ...cluster.server, packageFiles: undefined },
       restoreFrom: undefined,
       beginEmpty: undefined,
       dropDatabases: undefined,

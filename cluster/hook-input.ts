@@ -115,6 +115,18 @@ export const hookClusterSchema = z.strictObject({
     environment: z.array(z.string()),
     /** The container's attributes that come straight from a setting. @default - none */
     attributes: z.record(z.string(), z.string()).optional(),
+    /** Each is a `PackageFile`. The servers do not store them. @default - `packages` has no file */
+    packageFiles: z
+      .array(
+        z.strictObject({
+          path: z.string(),
+          fingerprint: z.string().optional(),
+          architecture: z.string().optional(),
+          problem: z.string().optional(),
+        }),
+      )
+      .readonly()
+      .optional(),
   }),
   /** The reloadable PostgreSQL settings, as lines of postgresql.conf. */
   reloadable: z.string(),

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { contentHash } from './content-hash.js';
+import { declaredPackages } from './declared-packages.js';
 import { defaultVersion, oldestVersion } from './postgres-version.js';
 import type { ClusterSettings } from './settings/schema.js';
 
@@ -35,7 +36,8 @@ export function imageContext(root: string): string {
 
 /** The arguments of images/server/Dockerfile that differ from its defaults. */
 export function buildArgumentsOf(settings: ImageSettings): Record<string, string> {
-  const { postgresVersion = defaultVersion, packages = [], postgresRelease } = settings;
+  const { postgresVersion = defaultVersion, postgresRelease } = settings;
+  const { packages } = declaredPackages(settings);
   return {
     ...(packages.length > 0 && { PACKAGES: packages.join(' ') }),
     ...(postgresRelease !== undefined && { POSTGRES_RELEASE: postgresRelease }),
@@ -54,10 +56,10 @@ export function buildOptionsOf(buildArguments: Readonly<Record<string, string>>)
  * PostgreSQL release add `-<8 hex digits>`.
  */
 export function imageTag(root: string, settings: ImageSettings = {}): string {
-  const { postgresVersion = defaultVersion, packages = [], postgresRelease } = settings;
+  const { postgresVersion = defaultVersion, postgresRelease } = settings;
   const tag = `${latestImage(postgresVersion)}-${contentHash(imageContext(root))}`;
   const asked = [
-    ...packages,
+    ...declaredPackages(settings).packages,
     ...(postgresRelease === undefined ? [] : [`postgresql-${postgresVersion}=${postgresRelease}`]),
     ...(usesForky(postgresVersion) ? [forkyImage] : []),
   ];

@@ -43,7 +43,7 @@ export const restoringLabel = 'pgraft.restoring';
 /** Docker label of a node's container; its value is the hash of the container's definition. */
 export const definitionLabel = 'pgraft.definition';
 
-/** Docker label of a node's container; its value lists the image's extra Debian packages, comma-separated. */
+/** Docker label of a node's container; its value lists the image's extra packages (package-names.ts), comma-separated. */
 export const packagesLabel = 'pgraft.packages';
 
 /** Docker label of a node's container; its value is the requested PostgreSQL release, if any. */

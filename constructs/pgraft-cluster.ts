@@ -4,6 +4,7 @@ import type { ITerraformDependable, TerraformProvider, TerraformResource } from 
 import { Construct } from 'constructs';
 import { catalogOf, type Catalog } from '../cluster/catalog.js';
 import { namingOf } from '../cluster/client-hosts.js';
+import { declaredPackages, fileProblems } from '../cluster/declared-packages.js';
 import { verifyFull, withOptions } from '../cluster/endpoints.js';
 import { hookStackVariable, type HookCluster } from '../cluster/hook-input.js';
 import { imageTag } from '../cluster/image-tag.js';
@@ -134,6 +135,9 @@ export class PgraftCluster extends Construct {
     const { root = projectDirectory, program = programDirectory, attempt = 1, standalone = false } = this.#place();
     const settings = checkProps(this, props);
     for (const doubt of doubtsOf(settings)) warn(this, doubt);
+    // no error, because a destroy needs this stack too
+    for (const problem of fileProblems(declaredPackages(settings).files))
+      warn(this, `a deploy will be refused: ${problem}`);
     const image = imageTag(program, settings);
     this.#settings = settings;
     this.#isUnsettled = !standalone && yieldsSessionPort(settings);

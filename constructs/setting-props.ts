@@ -83,7 +83,8 @@ export interface PgraftSettings {
    */
   readonly preloadLibraries?: readonly string[] | undefined;
   /**
-   * Debian packages that are added to the image, such as `postgresql-17-pgvector`.
+   * Debian packages that are added to the image, by name such as `postgresql-17-pgvector`, or by the path of a `.deb`
+   * file.
    * @default []
    */
   readonly packages?: readonly string[] | undefined;

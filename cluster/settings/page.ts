@@ -23,6 +23,7 @@ export function settingsPage(): string {
       '```',
     ].join('\n'),
     'The deploy builds an image and replaces the servers. pg_cron needs that setting, because it cannot connect without a password. A list replaces the default, so include `pg_stat_statements` to keep it. New clusters have that extension in the database `postgres`; in one that was made without it, create it there.',
+    'An extension that Debian lacks can come from [a `.deb` file](../guide/package-files.md).',
     '## Buffers and WAL',
     'Each server sizes these settings by itself, the buffers at its start and the others within 10 s. A value in `postgresSettings` or from `ALTER SYSTEM` overrides that setting only.',
     list([

@@ -196,7 +196,8 @@ const entries = {
     variable: 'PGRAFT_PACKAGES',
     schema: packageList.prefault([]),
     form: asNames,
-    description: 'Debian packages that are added to the image, such as `postgresql-17-pgvector`',
+    description:
+      'Debian packages that are added to the image, by name such as `postgresql-17-pgvector`, or by the path of a `.deb` file',
     review: inLabel(packagesLabel, 'none'),
   },
   postgresVersion: {

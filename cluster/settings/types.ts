@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { readCount, type Unit } from './duration.js';
 import { ownedPostgresSetting, readPostgresSettings, refusedValue, repeatedNames, settingName } from './postgres.js';
 import { eachMachine } from '../hosts.js';
+import { packageName } from '../package-names.js';
 
 /** The longest prefix for which the longest host name, `<prefix>-replica8`, still has at most 63 characters. */
 const longestPrefix = 63 - '-replica8'.length;
@@ -48,10 +49,11 @@ const libraries: NameList = {
   mistake: 'is not the name of a library; write it without directory and ending, such as pg_stat_statements',
 };
 
-/** Follows Debian policy. apt-get would read a leading hyphen as an option, and a trailing one as "remove". */
+/** A name, or a path that is no URL. */
 const packages: NameList = {
-  pattern: /^[a-z0-9][a-z0-9+.-]*[a-z0-9+.]$/,
-  mistake: 'is not the name of a Debian package; write it without a version, such as postgresql-17-pgvector',
+  pattern: new RegExp(String.raw`${packageName.source}|^(?!\w+://)\P{Cc}+\.deb$`, 'u'),
+  mistake:
+    'is not the name of a Debian package; write it without a version, such as postgresql-17-pgvector, or write the path of a .deb file that is kept with the code',
 };
 
 /** pgraft is always loaded, so listing it is allowed and has no effect. */

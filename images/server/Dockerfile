@@ -88,19 +88,23 @@ RUN printf 'path-exclude=%s\n' \
 
 # The packages of the cluster setting "packages". Debian's install scripts need Perl, so it is reinstalled first.
 # A package that is named for one version of PostgreSQL must exist for the newest, and is also installed for 17 if it exists.
+# A word <name>=<version>@sha256:<checksum> stands for the file <name>.deb, which the deploy adds to a copy of this context.
+# Such a file takes the place of a package of the same name.
 ARG PACKAGES=
+COPY earlier-libraries.sh *.deb /tmp/
 RUN if [ -n "$PACKAGES" ]; then \
       apt-get update \
       && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends --reinstall \
            $(dpkg-query --show --showformat='${db:Status-Status} ${Package}\n' perl 'perl-modules-*' 'libperl5*' | sed -n 's/^installed //p') \
-      && named() { printf '%s\n' $PACKAGES | sed -E "/postgresql/s/-(17|$PG_MAJOR)(-|\$)/-$1\2/"; } \
+      && files() { printf '%s\n' $PACKAGES | sed -nE "s|^(.*)=.*@sha256:(.*)|$1|p"; } \
+      && files '\2  /tmp/\1.deb' | while read -r line; do echo "$line" | sha256sum --check || exit; done \
+      && named() { printf '%s\n' $PACKAGES | sed -E "/=/d; /postgresql/s/-(17|$PG_MAJOR)(-|\$)/-$1\2/" | grep -vxF "$(files '\1')"; } \
       && former=$(for package in $(named 17); do ! apt-cache show $package >/dev/null 2>&1 || echo $package; done) \
-      && { DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $(named $PG_MAJOR) $former \
-           || { echo "The packages cannot be installed: $(echo $(named $PG_MAJOR)). Correct the setting packages (PGRAFT_PACKAGES)."; exit 1; } >&2; } \
+      && { DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $(named $PG_MAJOR) $former $(files '/tmp/\1.deb') \
+           || { echo "The packages cannot be installed: $(echo $(named $PG_MAJOR) $(files '\1.deb')). Correct the setting packages (PGRAFT_PACKAGES)."; exit 1; } >&2; } \
       && apt-get clean \
-      && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/debconf/*-old /var/log/apt /var/log/*.log; \
+      && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/debconf/*-old /var/log/apt /var/log/*.log /tmp/*.deb; \
     fi
-COPY earlier-libraries.sh /tmp/
 RUN bash /tmp/earlier-libraries.sh && rm /tmp/earlier-libraries.sh
 ENV LANG=C.UTF-8 PATH=/usr/lib/postgresql/$PG_MAJOR/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin
 COPY --from=build /usr/lib/locale/locale-archive /usr/lib/locale/locale-archive

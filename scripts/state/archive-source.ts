@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { versionOfImage } from '../../cluster/image-tag.js';
+import { packagesOf } from '../../cluster/package-names.js';
 import { oldestVersion } from '../../cluster/postgres-version.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { parseSettings } from '../../cluster/settings/sources.js';
@@ -13,7 +14,7 @@ import { currentArchive, keepArchive, storeCertificateFile, type Archive } from 
 import { clusterDirectory, writePrivateFile } from '../lib/paths.js';
 
 /** The version of PostgreSQL that has written an archive. */
-export function versionOfArchive({ source }: Archive): number {
+export function versionOfArchive({ source }: Pick<Archive, 'source'>): number {
   return source?.postgresVersion ?? oldestVersion;
 }
 
@@ -31,7 +32,7 @@ export function recordSource(
   if (archive === undefined || backup === undefined || running !== postgresVersion) return;
   if (archive.source !== undefined && versionOfArchive(archive) !== running) return;
   const source = {
-    packages: server.buildArguments['PACKAGES']?.split(' ') ?? [],
+    packages: packagesOf(server),
     preloadLibraries: server.environment.flatMap(
       (text) => /^PGRAFT_PRELOAD_LIBRARIES=(.+)$/.exec(text)?.[1]?.split(',') ?? [],
     ),

@@ -62,6 +62,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     ),
   },
   'ordinary-work': { long: ['cluster/ordinary-work'] },
+  'package-files': { long: ['cluster/package-file'] },
   identity: { long: inside('cluster', 'identity protection') },
   clients: { long: ['cluster/clients', 'cluster/tls'] },
   team: {

@@ -2,7 +2,7 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import type { Archive } from '../../state/archives.js';
-import { inheritedSettings } from '../../state/archive-source.js';
+import { settingsToRead } from '../../state/archive-packages.js';
 import { isAborted } from '../../lib/cancellation.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -23,13 +23,20 @@ export interface Rehearsal extends RestoredData {
   readonly took: number;
 }
 
+interface RehearsalOptions {
+  readonly report: Report;
+  readonly end: AbortSignal;
+  /** The setting `packages` of the user's app, for the paths of its files. @default - that of the settings */
+  readonly packages?: readonly string[];
+}
+
 const deadline = 60_000;
 
 /** @throws UserError when the backup cannot be restored, or a recovery could not find it */
 export async function rehearse(
   live: Live,
   settings: ClusterSettings,
-  { report, end }: { readonly report: Report; readonly end: AbortSignal },
+  { report, end, packages }: RehearsalOptions,
 ): Promise<Rehearsal> {
   const { prefix } = settings;
   const container = await backupServer(live);
@@ -37,7 +44,7 @@ export async function rehearse(
   if (newest === undefined)
     throw new UserError(`cluster ${prefix} has no backup yet; ${commandName('backup')} makes one`);
   const archive = await chooseArchive(live, settings);
-  const needed = { ...settings, ...inheritedSettings(archive, settings) };
+  const needed = settingsToRead(archive, settings, report, packages);
   await expectSameVersion(needed, live.docker);
   const server = await buildServer(needed, report);
   const archived = await archiveNow(live, report);

@@ -2,8 +2,10 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
+import { packagesOf } from '../../../cluster/package-names.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { givePrivateKey, readPrivateKeys } from '../../state/age-keys.js';
+import { expectPackageFiles } from '../../state/archive-packages.js';
 import { archivesPath, readArchives } from '../../state/archives.js';
 import { noCancellation } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
@@ -52,6 +54,7 @@ export async function findSource(
     throw new UserError(
       `archive ${archive.name} is of PostgreSQL ${version}, which ${declared} cannot read; set postgresVersion to ${version}`,
     );
+  expectPackageFiles(archive, packagesOf(server));
   const [first] = made;
   if (first === undefined) {
     const others = readArchives(prefix)

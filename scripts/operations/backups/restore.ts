@@ -4,6 +4,7 @@ import { portsInside } from '../../../cluster/endpoints.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageSettings, imageTag } from '../../../cluster/image-tag.js';
+import { isPackagePath } from '../../../cluster/package-names.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
 import { anySubnet } from '../../../cluster/settings/subnet.js';
@@ -15,6 +16,7 @@ import {
   type ClusterTopology,
 } from '../../../cluster/topology.js';
 import { givePrivateKey } from '../../state/age-keys.js';
+import { packagesToRead } from '../../state/archive-packages.js';
 import { inheritedSettings, withOwnCertificate } from '../../state/archive-source.js';
 import {
   archiveAt,
@@ -104,11 +106,16 @@ export async function prepareRestore(
   // the servers of a release do not have the archive's own
   const { packages, preloadLibraries, postgresVersion, postgresRelease } = settings;
   const source = archive.source ?? { packages, preloadLibraries, postgresVersion, postgresRelease };
-  const inherited = withOwnCertificate(inheritedSettings({ source }, load()), archive, as);
+  const recorded = inheritedSettings({ source }, load());
+  const needed = packagesToRead(archive, { wanted: recorded.packages ?? load().packages, declared: packages }, report);
+  const inherited = withOwnCertificate({ ...recorded, ...(recorded.packages && { packages: needed }) }, archive, as);
   // a variable would override the archive's version of PostgreSQL, or what belongs to that
   for (const key of inherited.postgresVersion === undefined ? [] : imageSettings) {
     const name = variableOf(key);
-    if (process.env[name]) process.env[name] = variables[name] = String(inherited[key] ?? '');
+    // a path may have a space or a comma
+    const text =
+      key === 'packages' && needed.some(isPackagePath) ? JSON.stringify(needed) : String(inherited[key] ?? '');
+    if (process.env[name]) process.env[name] = variables[name] = text;
   }
   const volume = volumeName(as, firstServerId(live.docker));
   const [engine] = live.docker.engines;

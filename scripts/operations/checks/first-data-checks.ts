@@ -1,8 +1,10 @@
 /** The rules for a cluster that begins with the data of an archive: a standby cluster, or a restored one. Read-only. */
+import { packagesOf } from '../../../cluster/package-names.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { isRefusal } from '../../lib/errors.js';
 import type { PlannedRestore } from '../../plan/situation.js';
+import { replacedFiles } from '../../state/archive-packages.js';
 import { EmptyMembersError } from '../backups/find-data.js';
 import { requestedRestore } from '../backups/pending-restore.js';
 import { pendingSource } from '../sites/rules.js';
@@ -29,7 +31,10 @@ export async function checkRestore({ cluster, docker, isRestoreDue, isBuilt }: P
   const { findSource, sourceText, staleWarning } = await import('../backups/restore-source.js');
   try {
     const source = await findSource(cluster, request, docker);
-    return { restore: { acts: true, source: sourceText(source), warning: staleWarning(cluster, source) } };
+    return {
+      restore: { acts: true, source: sourceText(source), warning: staleWarning(cluster, source) },
+      remarks: replacedFiles(source.archive, packagesOf(cluster.server)),
+    };
   } catch (error) {
     return { restore, ...asRefusal(error) };
   }

@@ -2,6 +2,7 @@
 import { basename } from 'node:path';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
+import { nameOfPackage, packagesOf } from '../../../cluster/package-names.js';
 import { packageFor } from '../../../cluster/postgres-version.js';
 import { librariesIn } from '../../../cluster/settings/postgres.js';
 import type { Answer } from '../../access/ask-server.js';
@@ -83,15 +84,11 @@ export async function findLostDependencies(
   );
 }
 
-function removedPackages({ packages = [] }: Container, { image, buildArguments }: Server): string[] {
-  const version = versionOfImage(image);
-  const named = (name: string) => packageFor(withoutVersion(name), version);
-  const kept = [`postgresql-${version}`, ...(buildArguments['PACKAGES']?.split(' ') ?? [])].map(named);
-  return packages.map(withoutVersion).filter((name) => !kept.includes(named(name)));
-}
-
-function withoutVersion(name: string): string {
-  return name.replace(/=.*/, '');
+function removedPackages({ packages = [] }: Container, server: Server): string[] {
+  const version = versionOfImage(server.image);
+  const named = (name: string) => packageFor(nameOfPackage(name), version);
+  const kept = [`postgresql-${version}`, ...packagesOf(server)].map(named);
+  return packages.map(nameOfPackage).filter((name) => !kept.includes(named(name)));
 }
 
 function removedLibraries({ environment = [] }: Container, server: Server): string[] {

@@ -8,8 +8,11 @@
  *   The ports and the shortages that Guard finds with them are the row `host`.
  * - findPoolerRefusals() applies only if Terraform replaces the poolers, and must come before it removes them.
  */
+import { fileProblems } from '../../../cluster/declared-packages.js';
 import { isActive } from '../../../cluster/hosts.js';
+import { activeEngines } from '../../access/engines.js';
 import { requestedRestore } from '../backups/pending-restore.js';
+import { findForeignFiles } from '../machines/package-files.js';
 import { checkMachines } from '../machines/preflight.js';
 import { siteRefusal } from '../sites/rules.js';
 import { tryTls } from '../tls/users-certificate.js';
@@ -24,12 +27,29 @@ import { afresh } from '../../lib/one-reading.js';
 
 const table = [
   {
+    name: 'package files',
+    about: 'the files in packages',
+    concerns: ({ server }) => server.packageFiles !== undefined,
+    needs: [],
+    gives: 'files',
+    check: async ({ cluster }) => Promise.resolve({ refusals: fileProblems(cluster.server.packageFiles) }),
+  },
+  {
     name: 'machines',
     about: 'the machines',
     concerns: ({ machines }) => machines !== undefined,
     needs: ['docker'],
     gives: 'machines',
     check: async ({ cluster, docker }) => checkMachines(cluster, docker),
+  },
+  {
+    name: 'package architecture',
+    about: 'the architecture of the files in packages',
+    concerns: ({ server }) => server.packageFiles !== undefined,
+    needs: ['machines'],
+    check: async ({ cluster, docker }) => ({
+      refusals: await findForeignFiles(cluster.server, activeEngines(docker).engines),
+    }),
   },
   { name: 'marker', about: "the servers' identity", needs: ['docker'], gives: 'servers', check: checkMarker },
   {
@@ -42,7 +62,7 @@ const table = [
   {
     name: 'postgres version',
     about: 'the version of PostgreSQL',
-    needs: ['machines', 'servers'],
+    needs: ['files', 'machines', 'servers'],
     gives: 'data',
     check: checkPostgresVersion,
   },

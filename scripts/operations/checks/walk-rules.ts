@@ -11,13 +11,14 @@ import { onlyReading } from '../../lib/one-reading.js';
 /**
  * Each includes the first:
  * - `docker`: the engines may be asked, and answer
+ * - `files`: those in `packages` can be used
  * - `machines`: they are fit to run servers
  * - `servers`: they are those of Terraform's state
  * - `data`: the declared version of PostgreSQL can take it over
  * - `image`: the declared one is built
  * - `primary`: the cluster is meant to have one. In a standby cluster or a demoted one, the rule has nothing to check
  */
-type Need = 'docker' | 'machines' | 'servers' | 'data' | 'image' | 'primary';
+type Need = 'docker' | 'files' | 'machines' | 'servers' | 'data' | 'image' | 'primary';
 
 export interface Rule {
   readonly name: string;

@@ -2,6 +2,7 @@
 import { commandName } from '../../../base/commands.mjs';
 import { catalogOf } from '../../../cluster/catalog.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
+import { fileProblems } from '../../../cluster/declared-packages.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { lossText, reportsLoss } from '../../../cluster/marker.js';
@@ -118,7 +119,7 @@ async function preflight(settings: ClusterSettings, { server }: HookCluster, rep
       findObstacles(topology, docker, { sweepComes }),
       findShortages(topology, server, docker),
     ]);
-    const obstacles = found.flat();
+    const obstacles = [...fileProblems(server.packageFiles), ...found.flat()];
     if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
     return program;
   });

@@ -19,6 +19,7 @@ import { withStepLock } from '../../lib/step-lock.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
 import type { Build, Engine } from '../../access/engine.js';
 import { architectureOf, copyImage, localSource } from './copy-image.js';
+import { withPackageFiles } from './package-files.js';
 import { declaredMachines } from '../../access/declared-machines.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
@@ -40,16 +41,22 @@ interface BuildTools {
   readonly local?: Engine;
 }
 
+interface Wanted extends Build {
+  /** Its package files are added to the context. @default - this is a companion's image */
+  readonly server?: HookCluster['server'];
+}
+
 /** Beside a server, a build gets the processor time that is left over. BuildKit ignores both limits. */
 const limits = ['--cpu-shares', '2', '--memory', '2g'];
 /** apt's words, and the engine's for the base image. */
 const noInternet = /Failed to fetch|Temporary failure resolving|dial tcp/;
 
 /** Builds the server image unless it exists. @throws UserError with the end of the build output */
-export async function buildImage({ image, buildArguments }: HookCluster['server'], tools: BuildTools): Promise<void> {
+export async function buildImage(server: HookCluster['server'], tools: BuildTools): Promise<void> {
+  const { image, buildArguments } = server;
   const values = buildOptionsOf(buildArguments);
   const latest = latestImage(versionOfImage(image));
-  const wanted = { image, context: imageContext(programDirectory), options: ['--tag', latest, ...values] };
+  const wanted = { image, server, context: imageContext(programDirectory), options: ['--tag', latest, ...values] };
   const tag = async (engine: Engine) =>
     required(
       await engine.run(['tag', image, latest], { deadline: 60_000 }),
@@ -78,7 +85,7 @@ export async function buildCompanionImage(prefix: string, companion: Companion, 
  *
  * @returns the engines that got a copy
  */
-async function provide(subject: string, wanted: Build, tools: BuildTools): Promise<Engine[]> {
+async function provide(subject: string, wanted: Wanted, tools: BuildTools): Promise<Engine[]> {
   const { docker, report, local } = tools;
   const { image } = wanted;
   const has = await Promise.all(docker.engines.map(async (engine) => engine.hasImage(image)));
@@ -128,7 +135,16 @@ async function machineOfPrimary(): Promise<number | undefined> {
   }
 }
 
-async function buildOn(engine: Engine, wanted: Build, progress: (line: string) => void): Promise<Engine> {
+async function buildOn(
+  engine: Engine,
+  { server, ...wanted }: Wanted,
+  progress: (line: string) => void,
+): Promise<Engine> {
+  const build = async (context: string) => runBuild(engine, { ...wanted, context }, progress);
+  return server === undefined ? build(wanted.context) : withPackageFiles(server, { ...wanted, engine }, build);
+}
+
+async function runBuild(engine: Engine, wanted: Build, progress: (line: string) => void): Promise<Engine> {
   const options = [...wanted.options, ...(engine.machine === undefined ? [] : limits)];
   const { ok, log } = await engine.build({ ...wanted, options }, (text) => {
     for (const line of text.split('\n')) {

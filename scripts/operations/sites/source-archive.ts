@@ -2,11 +2,13 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
+import { packagesOf, packageText } from '../../../cluster/package-names.js';
 import { librariesIn } from '../../../cluster/settings/postgres.js';
 import type { StandbySettings } from '../../../cluster/settings/standby.js';
 import { noCancellation } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
 import { givePrivateKey, readPrivateKeys } from '../../state/age-keys.js';
+import { lackingPackages } from '../../state/archive-packages.js';
 import { archivesPath, readArchives, storeOf, type Archive } from '../../state/archives.js';
 import { endsOf } from '../../state/lineage.js';
 import { unseal } from '../../state/sealed-keys.js';
@@ -128,7 +130,7 @@ function expectLibraries({ server, standbyOf }: Standby, { source }: Pick<Archiv
   const lacks = (needed: readonly string[] = [], declared: readonly string[] = []) =>
     needed.filter((one) => !declared.includes(one));
   const missing = Object.entries({
-    packages: lacks(source?.packages, server.buildArguments['PACKAGES']?.split(' ')),
+    packages: lackingPackages({ source }, packagesOf(server)).map(packageText),
     preloadLibraries: lacks(source?.preloadLibraries, librariesIn(server.environment)),
   }).flatMap(([setting, names]) => (names.length === 0 ? [] : [`${names.join(', ')} to ${setting}`]));
   if (missing.length > 0)

@@ -2,6 +2,7 @@
 import { declarationHash } from '../../../cluster/declaration.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isActive } from '../../../cluster/hosts.js';
+import { isFingerprint, nameForVersion, nameOfPackage, neededBy, packagesOf } from '../../../cluster/package-names.js';
 import { oldestVersion, packageFor } from '../../../cluster/postgres-version.js';
 import { reportReplicasAmong } from '../../../cluster/report-replicas.js';
 import type { AppliedDeclaration } from '../../access/declaration-record.js';
@@ -28,8 +29,14 @@ export function declarationRefusals(
 }
 
 function besidesVersion(cluster: HookCluster): string {
-  const packages = cluster.server.buildArguments['PACKAGES']?.split(' ') ?? [];
-  const names = new Set(packages.map((name) => packageFor(name, oldestVersion)));
+  // adding the successor of a file belongs to the upgrade, whether that is a file too or a package of the repository
+  const packages = neededBy(oldestVersion, packagesOf(cluster.server));
+  const files = packages.filter(isFingerprint);
+  const isOfFile = (entry: string) => files.map(nameOfPackage).includes(nameForVersion(entry, oldestVersion));
+  const names = new Set([
+    ...files,
+    ...packages.filter((entry) => !isOfFile(entry)).map((name) => packageFor(name, oldestVersion)),
+  ]);
   const server = { ...cluster.server, image: '', buildArguments: { PACKAGES: [...names].sort().join() } };
   return declarationHash({ cluster: { ...cluster, server, definitions: {} } });
 }

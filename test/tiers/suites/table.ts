@@ -68,6 +68,7 @@ export const suites: readonly Suite[] = [
       'hosts/upgrade',
     ],
   },
+  { name: 'images', tests: ['cluster/package-file'] },
   { name: 'sites', tests: inside('cluster/sites', 'every-command failovers interrupted last-copy move') },
   { name: 'site-routine', tests: inside('cluster/sites', 'fence restarts routine') },
   { name: 'lived-in', tests: ['cluster/lived-in', 'extension/node/earlier-libraries'] },

@@ -137,7 +137,7 @@ describe('bad settings are refused with value, source, cause and fix:', () => {
       'packages',
       '--purge,postgresql-17-cron=1.6,postgresql-17-',
       ['--purge', 'postgresql-17-cron=1.6', 'postgresql-17-'],
-      'is not the name of a Debian package; write it without a version, such as postgresql-17-pgvector',
+      'is not the name of a Debian package; write it without a version, such as postgresql-17-pgvector, or write the path of a .deb file that is kept with the code',
     ],
     [
       'PGRAFT_PRELOAD_LIBRARIES',

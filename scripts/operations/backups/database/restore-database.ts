@@ -9,7 +9,7 @@ import { noCancellation, orInterrupted } from '../../../lib/cancellation.js';
 import { messageOf, isRefusal, UserError } from '../../../lib/errors.js';
 import type { Report } from '../../../lib/report.js';
 import { found, notYet, waitUntil } from '../../../lib/wait.js';
-import { inheritedSettings } from '../../../state/archive-source.js';
+import { settingsToRead } from '../../../state/archive-packages.js';
 import { readBackupsOf } from '../make-backup.js';
 import { restoreData, restoredText } from '../restore-data.js';
 import { buildServer, prepareArchive, type RestoreOptions } from '../restore.js';
@@ -59,7 +59,7 @@ export async function restoreDatabase(
     wal,
     temporary: Math.max(all, backup?.size ?? 0) + expected,
   });
-  const server = await buildServer({ ...settings, ...inheritedSettings(archive, settings) }, report);
+  const server = await buildServer(settingsToRead(archive, settings, report), report);
 
   const copy = async (source: TemporaryServer) => {
     const former = await findFormerDatabase(source, database);

@@ -7,6 +7,7 @@ import { awaitTurn, beginSite, endTurn } from '../../../../../scripts/operations
 import { refuseDemotedArchive, refusePassiveSite } from '../../../../../scripts/operations/sites/refuse-recovery.js';
 import { currentArchive, keepArchive } from '../../../../../scripts/state/archives.js';
 import { seal, sealedFileName } from '../../../../../scripts/state/sealed-keys.js';
+import { keepDeb } from '../../../../support/package-files.js';
 import type { Context, FakeSite } from '../../fake-site.js';
 import { recordOf, twoSites, type TwoSites } from './two-sites.js';
 
@@ -89,6 +90,16 @@ describe('a deploy with standbyOf', () => {
     arrange(sites);
     await expect(begin(sites, sites.west)).rejects.toThrow(refusal);
     expect(sites.world.changes).toEqual([]);
+  });
+
+  it('needs the .deb files of the source, in any version', async () => {
+    const { fingerprint, text } = keepDeb('tiny');
+    const sites = beforeFirstDeploy();
+    const source = { packages: [fingerprint], preloadLibraries: [], backup: defaultBackupSettings };
+    keepArchive('east', { name: sites.archive, encryption: '', ...currentArchive('east'), source });
+    await expect(begin(sites, sites.west)).rejects.toThrow(`add ${text} to packages`);
+    sites.west.redeclare({ packages: [keepDeb('tiny', { version: '2' }).path] });
+    await expect(begin(sites, sites.west)).resolves.toBe(true);
   });
 
   it("needs the libraries that the store has sealed, and not those of an old copy of the source's backups.json", async () => {

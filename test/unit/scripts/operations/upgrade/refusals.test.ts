@@ -4,6 +4,7 @@ import { lastingPart } from '../../../../../cluster/declaration.js';
 import { checkSettings } from '../../../../../cluster/settings/checks.js';
 import { libraryRefusals } from '../../../../../scripts/operations/upgrade/libraries.js';
 import { declarationRefusals } from '../../../../../scripts/operations/upgrade/other-changes.js';
+import { keepDeb } from '../../../../support/package-files.js';
 
 function clusterOf(given: Record<string, unknown>) {
   const settings = checkSettings({ backup: true, packages: ['postgresql-17-pgvector', 'less'], ...given }, 'test');
@@ -35,6 +36,15 @@ describe('the declaration of an upgrade', () => {
     { dropDatabases: ['old'] },
   ])('may not also change %j', (given) => {
     expect(refusals(given)).toContain('it changes more than postgresVersion');
+  });
+
+  it('may add the successor of a .deb file, and may not change or remove that file', () => {
+    const [older, newer] = [keepDeb('postgresql-17-tiny').path, keepDeb('postgresql-18-tiny').path];
+    const upgrade = (...packages: string[]) => refusals({ packages }, { packages: [older] });
+    expect([upgrade(older, newer), upgrade(older, 'postgresql-18-tiny')]).toEqual(['', '']);
+    const updated = keepDeb('postgresql-17-tiny', { version: '2' }).path;
+    for (const packages of [[newer], [updated, newer], [older, newer, keepDeb('other').path]])
+      expect(upgrade(...packages)).toContain('it changes more than postgresVersion');
   });
 
   it('needs a deploy of this version before it', () => {
