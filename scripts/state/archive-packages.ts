@@ -70,7 +70,7 @@ export function settingsToRead(
   archive: Archive,
   settings: ClusterSettings,
   report: Report,
-  declared = settings.packages,
+  declared: readonly string[] = settings.packages,
 ): ClusterSettings {
   const inherited = inheritedSettings(archive, settings);
   const needed = { ...settings, ...inherited };
