@@ -194,6 +194,7 @@ export default tseslint.config(
     files: [
       'base/lock.mjs',
       'base/subprocess.mjs',
+      'cluster/deb-file.ts',
       'cluster/ssh-options.ts',
       'constructs/hook-size.ts',
       'constructs/shared-ssh.ts',

@@ -58,11 +58,11 @@ export async function withPackageFiles<T>(
       // whatever the umask, apt's own user has to read it
       chmodSync(target, 0o644);
     }
-    return await build(copy).catch((error: unknown) => {
-      // the error may give a command that builds this context by hand
-      isInAdvice = messageOf(error).includes(copy);
-      throw error;
-    });
+    return await build(copy);
+  } catch (error) {
+    // the error may give a command that builds this context by hand
+    isInAdvice = error instanceof UserError && error.message.includes(copy);
+    throw error;
   } finally {
     if (!isInAdvice) rmSync(copy, { recursive: true, force: true });
   }

@@ -128,6 +128,15 @@ export const table: readonly Row[] = [
   ),
   feature(
     [
+      'cluster/deb-file.ts',
+      'scripts/lib/decompress.mjs',
+      'scripts/operations/machines/package-files.ts',
+      'scripts/state/archive-packages.ts',
+    ],
+    'cluster/package-file',
+  ),
+  feature(
+    [
       'scripts/operations/backups/*',
       'scripts/operations/deploy/disaster-recovery.ts',
       'scripts/commands/backup*.ts',

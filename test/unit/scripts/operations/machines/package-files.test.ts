@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { imageContext } from '../../../../../cluster/image-tag.js';
 import { checkSettings } from '../../../../../cluster/settings/checks.js';
+import { UserError } from '../../../../../scripts/lib/errors.js';
 import { projectDirectory } from '../../../../../scripts/lib/paths.js';
 import { findForeignFiles, withPackageFiles } from '../../../../../scripts/operations/machines/package-files.js';
 import { debBytes, keepDeb } from '../../../../support/package-files.js';
@@ -46,7 +47,7 @@ describe('the context of a build', () => {
 
   it('stays if the error advises to build it by hand', async () => {
     const advise = (copy: string) => {
-      throw new Error(copy);
+      throw new UserError(copy);
     };
     const copy = await build(serverWith(keepDeb('tiny').path), advise).catch(
       (error: unknown) => (error as Error).message,
