@@ -5,7 +5,7 @@
  * Each step prints one line with its result and duration. With nothing to do, setup takes well under a second.
  */
 import { join } from 'node:path';
-import { declaresHosts } from './base/declared-hosts.mjs';
+import { declaresHosts, declaresImageRepository } from './base/declared-hosts.mjs';
 import { programDirectory, projectDirectory } from './base/directories.mjs';
 import { ensureBaseImage, ensureEngine } from './setup/docker.mjs';
 import { withLock } from './base/lock.mjs';
@@ -50,5 +50,6 @@ async function setUpDocker() {
     return;
   }
   await report.step('Docker', (note) => ensureEngine(root, note));
-  await report.step('base image', (note) => ensureBaseImage(note));
+  // only an image that the registry lacks is built, and that build pulls its base image itself
+  if (!declaresImageRepository(root)) await report.step('base image', (note) => ensureBaseImage(note));
 }

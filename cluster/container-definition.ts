@@ -168,6 +168,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
       memory,
       environment: containerDefinition(first, settings, image).env,
       ...(Object.keys(attributes).length > 0 && { attributes }),
+      ...(settings.imageRepository !== undefined && { repository: settings.imageRepository }),
     },
     reloadable: reloadableLines(settings),
     ...(settings.backup !== undefined && { backup: settings.backup }),

@@ -115,6 +115,8 @@ export const hookClusterSchema = z.strictObject({
     environment: z.array(z.string()),
     /** The container's attributes that come straight from a setting. @default - none */
     attributes: z.record(z.string(), z.string()).optional(),
+    /** The setting `imageRepository`, which is for the companions' images too. @default - the images are built */
+    repository: z.string().optional(),
   }),
   /** The reloadable PostgreSQL settings, as lines of postgresql.conf. */
   reloadable: z.string(),

@@ -110,6 +110,12 @@ export interface PgraftSettings {
    */
   readonly postgresRelease?: string | undefined;
   /**
+   * A repository in your registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there,
+   * and builds and pushes only those that it lacks.
+   * @default - each cluster builds its images
+   */
+  readonly imageRepository?: string | undefined;
+  /**
    * Settings of postgresql.conf by name, such as `{ work_mem: '64MB' }`. Those that belong to the cluster are refused.
    * @default - PostgreSQL's
    */

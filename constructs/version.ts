@@ -29,6 +29,8 @@ export function declareVersion(
       declaration: coreOf(scope).Lazy.stringValue({ produce }),
       containers: containers.map((container) => container.getStringAttribute('id')).join(','),
       ...placementTriggers(context.cluster),
+      // the review reads a change of the setting here
+      imageRepository: context.cluster.server.repository,
     },
     dependsOn: shielded,
     environment: passingCatalog(context),

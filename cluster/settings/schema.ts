@@ -30,6 +30,7 @@ import {
   type Form,
 } from './forms.js';
 import { hostsSettings } from './hosts.js';
+import { imageRepositorySetting } from './image-repository.js';
 import { standbySettings } from './standby.js';
 import { subnetSetting } from './subnet.js';
 import { tlsSettings } from './tls.js';
@@ -236,6 +237,15 @@ const entries = {
     propDefault: 'the one that the image was first built with',
     // without the label, withReleases() shows the running release
     review: inLabel(releaseLabel),
+  },
+  imageRepository: {
+    variable: 'PGRAFT_IMAGE_REPOSITORY',
+    schema: imageRepositorySetting,
+    form: asText,
+    description:
+      'A repository in your registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there, and builds and pushes only those that it lacks',
+    propDefault: 'each cluster builds its images',
+    see: '../guide/registry.md',
   },
   postgresSettings: {
     variable: 'PGRAFT_POSTGRES_SETTINGS',

@@ -3,6 +3,7 @@ import { Option } from 'commander';
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
+import { withAppSettings } from '../app/find-cluster.js';
 import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
@@ -93,7 +94,8 @@ export async function run(): Promise<number> {
         return 0;
       }
       if (only) {
-        const { backup, bytes, took, lastCommit } = await rehearse(live, settings, { report, end });
+        const declared = await withAppSettings(settings, ['imageRepository']);
+        const { backup, bytes, took, lastCommit } = await rehearse(live, declared, { report, end });
         const newest = lastCommit === '' ? '' : `, last commit ${lastCommit}`;
         console.log(`Backup ${backup} can be restored: ${sizeText(bytes)} in ${prettyMs(took)}${newest}.`);
         return 0;

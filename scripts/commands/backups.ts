@@ -51,7 +51,7 @@ export async function run(): Promise<number> {
     const { backups, summary } =
       fromPrimary ??
       (standby && (await askSource(live, standby))) ??
-      (await askStore(live, await withAppSettings(settings, ['backup', ...imageSettings])));
+      (await askStore(live, await withAppSettings(settings, ['backup', 'imageRepository', ...imageSettings])));
     if (json) {
       console.log(JSON.stringify(backups, undefined, 2));
       return 0;

@@ -83,6 +83,7 @@ export async function run(): Promise<number> {
   const settings = await withAppSettings(loadSettings(projectDirectory), [
     'backup',
     'preloadLibraries',
+    'imageRepository',
     ...imageSettings,
   ]);
   if (typeof as !== 'string') return restoreOneDatabase(settings, as, moment, begun);

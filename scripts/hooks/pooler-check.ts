@@ -18,6 +18,6 @@ await main(async () => {
   const docker = openDocker();
   const obstacles = await findPoolerRefusals(cluster, docker);
   if (obstacles.length > 0) throw new UserError(`the poolers were not changed: ${obstacles.join('\n       ')}`);
-  await buildCompanionImage(cluster.prefix, 'pooler', { docker, report: openReport() });
+  await buildCompanionImage(cluster, 'pooler', { docker, report: openReport() });
   return 0;
 });

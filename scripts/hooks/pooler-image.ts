@@ -10,6 +10,6 @@ await main(async () => {
   const { cluster } = readHookCall('pooler-image', process.env);
   // a new machine gets nothing before it is checked
   if (cluster.machines !== undefined) await checkAndPrepareDeploy(cluster);
-  await buildCompanionImage(cluster.prefix, 'pooler', { docker: openEngines(), report: openReport() });
+  await buildCompanionImage(cluster, 'pooler', { docker: openEngines(), report: openReport() });
   return 0;
 });

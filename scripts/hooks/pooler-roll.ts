@@ -12,7 +12,7 @@ await main(async () => {
   // after a failed deploy, no Pooler-check precedes this
   await checkAndPrepareDeploy(cluster);
   await withDepartureTools(cluster, openRollingUpdateLock(cluster.prefix), async (tools) => {
-    await buildCompanionImage(cluster.prefix, 'pooler', { docker: tools.live.docker, report: tools.report });
+    await buildCompanionImage(cluster, 'pooler', { docker: tools.live.docker, report: tools.report });
     await preparePoolerReplacement(input.node, tools);
   });
   return 0;

@@ -54,6 +54,8 @@ export interface ClusterChanges {
   readonly declared: readonly number[];
   /** The image that is built; undefined when none is. */
   readonly image: string | undefined;
+  /** The deploy builds `image` only if this repository lacks it. @default - none is declared */
+  readonly imageRepository?: string | undefined;
   readonly network: 'kept' | 'new' | 'replaced' | 'removed' | 'lost';
   /** Settings that running servers apply with a reload. */
   readonly reloads: readonly Cause[];
@@ -142,6 +144,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     deployed,
     declared: slots.filter(({ after }) => after).map(({ node }) => node.id),
     image: builtImage(plan),
+    imageRepository: versionHookTrigger(plan, 'imageRepository').after,
     network: networkOf(plan),
     reloads,
     backups,

@@ -43,7 +43,7 @@ const readers = {
   },
   catalog: ({ declared }) => catalogSettings(textOf(declared, decodeCatalog)),
   protect: (triggers) => ({ protectData: triggers['protected'] === 'yes' }),
-  version: ({ preferredPrimary }) => ({ preferredPrimary }),
+  version: ({ preferredPrimary, imageRepository }) => ({ preferredPrimary, imageRepository }),
 } satisfies Partial<Record<HookName, (triggers: Values) => Values>>;
 
 /** @param cluster undefined if the plan does not tell */

@@ -80,12 +80,18 @@ function firstSteps({ nodes }: ClusterChanges): string[] {
   ];
 }
 
-function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, unhealthy }: Facts): string[] {
+function stepsOf(
+  parts: Parts,
+  { image, imageRepository, reloads }: ClusterChanges,
+  { primary, unhealthy }: Facts,
+): string[] {
   const { added, replaced, updated, restored, restarted, primaryFirst, lowersLater } = parts;
   const lost = parts.removed.filter(({ abandoned }) => abandoned === true);
   const removed = parts.removed.filter((node) => !lost.includes(node));
   const steps: string[] = [];
-  if (image !== undefined) steps.push(`the image ${image} is built; if that fails, nothing else is changed`);
+  const made =
+    imageRepository === undefined ? 'built' : `pulled from ${imageRepository}, or built and pushed if it is not there`;
+  if (image !== undefined) steps.push(`the image ${image} is ${made}; if that fails, nothing else is changed`);
   if (restored.length > 0)
     steps.push(
       `${containers(restored)}: recreated${restored.length > 1 ? ', all at once' : ''}, and waited for until healthy`,

@@ -99,7 +99,8 @@ function changeClause(input: ReviewInput, { voters }: Facts, { replaced: emptied
   if (parts.length === 0 && emptied.length > 0) parts.push(`recreates ${list(emptied)}`);
   if (parts.length === 0 && edits.made.length > 0)
     parts.push(`changes ${listSome(edits.made.map(({ setting }) => setting))}`);
-  if (parts.length === 0 && image !== undefined) parts.push(`builds the image ${image}`);
+  if (parts.length === 0 && image !== undefined)
+    parts.push(`${changes.imageRepository === undefined ? 'builds' : 'pulls or builds'} the image ${image}`);
   if (parts.length === 0 && unfinished.length > 0) parts.push('resumes an unfinished deploy');
   if (changesVersion(changes))
     parts.push(`records version ${String(changes.version.after)} in place of ${String(changes.version.before)}`);

@@ -275,6 +275,7 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
         version,
         containers: ids,
         ...(applied && { declaration: finished, ...placementTriggers(applied.cluster) }),
+        imageRepository: applied?.cluster.server.repository,
       },
     };
   },

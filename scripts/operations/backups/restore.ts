@@ -116,7 +116,10 @@ export async function prepareRestore(
   closeArchives(as);
   // a certificate of the user's does not name the new cluster's containers
   const tls = as !== prefix && settings.tls?.certificate !== undefined && { tls: {} };
-  rememberSettings(as, { ...inherited, ...ports.settings, ...subnet, ...tls });
+  // the copy is standalone, so no command will read this from the user's app
+  const { imageRepository } = settings;
+  const repository = imageRepository !== undefined && imageRepository !== load().imageRepository && { imageRepository };
+  rememberSettings(as, { ...inherited, ...ports.settings, ...subnet, ...tls, ...repository });
   changeRecord(as, { unfinished: true, restore: undefined, hosts: settings.hosts });
   try {
     const wanted = load();

@@ -62,6 +62,7 @@ import { checkCatalog } from './catalog-checks.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
 import { expectSameEngine } from './same-engine.js';
 import { objectsAmong } from './stack-state.js';
+import { reviewImages } from '../machines/compare-images.js';
 import { hasUnformedServers } from '../members/unformed.js';
 import { readSentSettings } from '../settings/sent-settings.js';
 import { whyUnreachable } from '../../access/engines.js';
@@ -230,13 +231,15 @@ async function gather(
       : { catalog: undefined, unchecked: uncheckedAccess(plan) };
   const { newer, unknown = [] } = withDocker ? await checkVersion(prefix, changes) : {};
   const connections = reviewConnections(plan);
+  const staying = withDocker && changes.declared.length > 0 ? checked.cluster : undefined;
+  const images = staying && (await reviewImages(staying, openDocker()));
   return {
     ...found,
     catalog,
     newer,
     warnings: [...found.warnings, ...connections.warnings],
-    remarks: [...found.remarks, ...connections.remarks],
-    unchecked: [...found.unchecked, ...unchecked, ...unknown],
+    remarks: [...found.remarks, ...connections.remarks, ...(images?.remarks ?? [])],
+    unchecked: [...found.unchecked, ...unchecked, ...unknown, ...(images?.unchecked ?? [])],
   };
 }
 

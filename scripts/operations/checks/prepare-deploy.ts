@@ -122,8 +122,8 @@ async function actBetweenRules(cluster: HookCluster, tools: Tools): Promise<void
     // the quickest trial comes first
     enforce(await tryStore(cluster, tools, (await deploy.site()).following?.archive), report);
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
-    if (cluster.poolers !== undefined) await buildCompanionImage(prefix, 'pooler', tools);
-    if (exportersOf(cluster).length > 0) await buildCompanionImage(prefix, 'exporter', tools);
+    if (cluster.poolers !== undefined) await buildCompanionImage(cluster, 'pooler', tools);
+    if (exportersOf(cluster).length > 0) await buildCompanionImage(cluster, 'exporter', tools);
     await report.step(trialTitle, async () => pass('settings'));
     await repairLogins(cluster, tools);
   }

@@ -1,4 +1,4 @@
-/** Builds the images with the docker command, copies them to the other machines, and reports progress. */
+/** Pulls or builds the images with the docker command, copies them to the other machines, and reports progress. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import {
   buildOptionsOf,
@@ -19,6 +19,7 @@ import { withStepLock } from '../../lib/step-lock.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
 import type { Build, Engine } from '../../access/engine.js';
 import { architectureOf, copyImage, localSource } from './copy-image.js';
+import { pullOnAll, pushNewImage } from './registry-images.js';
 import { declaredMachines } from '../../access/declared-machines.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
@@ -46,7 +47,8 @@ const limits = ['--cpu-shares', '2', '--memory', '2g'];
 const noInternet = /Failed to fetch|Temporary failure resolving|dial tcp/;
 
 /** Builds the server image unless it exists. @throws UserError with the end of the build output */
-export async function buildImage({ image, buildArguments }: HookCluster['server'], tools: BuildTools): Promise<void> {
+export async function buildImage(server: HookCluster['server'], tools: BuildTools): Promise<void> {
+  const { image, buildArguments, repository } = server;
   const values = buildOptionsOf(buildArguments);
   const latest = latestImage(versionOfImage(image));
   const wanted = { image, context: imageContext(programDirectory), options: ['--tag', latest, ...values] };
@@ -56,7 +58,7 @@ export async function buildImage({ image, buildArguments }: HookCluster['server'
       `docker tag on ${engine.name}`,
       'deploy again',
     );
-  await Promise.all((await provide('the image', wanted, tools)).map(tag));
+  await Promise.all((await provide('the image', wanted, repository, tools)).map(tag));
 }
 
 /** No hook runs when only the tag of the deployed image was removed, and the provider would try to pull the image. */
@@ -66,33 +68,48 @@ export async function rebuildDeployedImage({ prefix, server }: HookCluster, tool
 }
 
 /** Like buildImage, for the pooler or the exporter. Several hooks call it at once, and the first does the work. */
-export async function buildCompanionImage(prefix: string, companion: Companion, tools: BuildTools): Promise<void> {
+export async function buildCompanionImage(
+  { prefix, server }: Pick<HookCluster, 'prefix' | 'server'>,
+  companion: Companion,
+  tools: BuildTools,
+): Promise<void> {
   const image = companionTag(companion, programDirectory);
   const context = companionContext(companion, programDirectory);
-  const work = async () => provide(`the ${companion}'s image`, { image, context, options: [] }, tools);
+  const work = async () =>
+    provide(`the ${companion}'s image`, { image, context, options: [] }, server.repository, tools);
   await withStepLock(prefix, `${companion}-image`, work, patience);
 }
 
 /**
- * An image is built only if no engine has it, and only once: a later build may get other packages.
+ * An image is built only if no engine has it, and only once: a later build may get other packages. For the same
+ * reason a new machine gets the image of the other machines, whatever the registry has.
  *
- * @returns the engines that got a copy
+ * @returns the engines that may have got it otherwise than by their own build
  */
-async function provide(subject: string, wanted: Build, tools: BuildTools): Promise<Engine[]> {
+async function provide(
+  subject: string,
+  wanted: Build,
+  repository: string | undefined,
+  tools: BuildTools,
+): Promise<Engine[]> {
   const { docker, report, local } = tools;
   const { image } = wanted;
   const has = await Promise.all(docker.engines.map(async (engine) => engine.hasImage(image)));
   const having = docker.engines.filter((_, index) => has[index]);
   const lacking = activeEngines(docker).engines.filter((engine) => !having.includes(engine));
-  const [first] = lacking;
-  if (first === undefined) return [];
+  if (lacking[0] === undefined) return [];
   const perform = async <T>(title: string, work: (progress: (line: string) => void) => Promise<T>) =>
     report.step(title, work).catch((error: unknown) => {
       throw error instanceof UserError ? new UserError(`no server was changed: ${error.message}`) : error;
     });
+  const { present: pulled, absent: builders } =
+    repository === undefined || having.length > 0
+      ? { present: [], absent: lacking }
+      : await perform(`${repository} is asked for ${subject}`, async () => pullOnAll({ image, repository }, lacking));
+  const first = builders[0] ?? lacking[0];
   const build = async (progress: (line: string) => void) => {
-    const busy = lacking.length > 1 ? await machineOfPrimary() : undefined;
-    const builder = lacking.find(({ machine }) => machine?.id !== busy) ?? first;
+    const busy = builders.length > 1 ? await machineOfPrimary() : undefined;
+    const builder = builders.find(({ machine }) => machine?.id !== busy) ?? first;
     try {
       return await buildOn(builder, wanted, progress);
     } catch (error) {
@@ -104,17 +121,27 @@ async function provide(subject: string, wanted: Build, tools: BuildTools): Promi
       return buildOn(first, wanted, progress);
     }
   };
-  const source =
-    having[0] ??
-    (first.machine && (await localSource(image, first, local))) ??
-    (await perform(`${subject} is built`, build));
-  const targets = lacking.filter((engine) => engine !== source);
-  if (targets.length === 0) return [];
-  const names = targets.map(({ machine }) => machine?.id).join(', ');
-  await perform(`${subject} is copied to machine ${names}`, async (progress) =>
-    copyImage(image, { source, targets }, progress),
-  );
-  return targets;
+  const copy = async (source: Engine, targets: readonly Engine[]) => {
+    if (targets.length === 0) return;
+    const names = targets.map(({ machine }) => machine?.id).join(', ');
+    await perform(`${subject} is copied to machine ${names}`, async (progress) =>
+      copyImage(image, { source, targets }, progress),
+    );
+  };
+  const make = async () => {
+    const own = first.machine && (await localSource(image, first, local));
+    const maker = own ?? (await perform(`${subject} is built`, build));
+    if (repository === undefined) return maker;
+    // a machine pushes it, because this computer's engine may not reach the registry
+    if (own !== undefined) await copy(own, [first]);
+    const pusher = own === undefined ? maker : first;
+    await perform(`${subject} is pushed`, async () => pushNewImage({ image, repository }, pusher));
+    return pusher;
+  };
+  const source = having[0] ?? pulled[0] ?? (await make());
+  const targets = lacking.filter((engine) => engine !== source && !pulled.includes(engine));
+  await copy(source, targets);
+  return repository === undefined ? targets : lacking;
 }
 
 /** Undefined if there is none, or it is unknown: a build may be part of the repair. */

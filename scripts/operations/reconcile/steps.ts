@@ -33,6 +33,7 @@ import { storeDeclaration } from '../shared/declaration.js';
 import { awaitServers, configureCompanions } from './health.js';
 import { repairReplication, resendSecrets, resendSettings } from './repairs.js';
 import type { Run, Step } from '../shared/step.js';
+import { shareImages } from '../machines/compare-images.js';
 import { removeOldImages } from '../machines/old-images.js';
 
 /**
@@ -96,6 +97,8 @@ export const steps: readonly Step[] = [
   { name: 'images', hooks: ['version'], modes: anySite, run: images },
   { name: 'first backup', hooks: ['version'], modes: withPrimary, run: firstBackup },
   { name: 'preference', hooks: ['version'], modes: withPrimary, run: preferPrimary },
+  // last, so that nothing waits for a registry that does not answer
+  { name: 'registry', hooks: ['version'], modes: anySite, run: registry },
 ];
 
 /** A repair by a newer program must not lock out the version that deploys the cluster. */
@@ -191,6 +194,10 @@ async function takeover(run: Run): Promise<void> {
 /** Only the program that has deployed the cluster knows its companions' images. */
 async function images({ cluster, storedBy, docker, report }: Run): Promise<void> {
   if (storedBy === undefined) await removeOldImages(cluster, docker, report);
+}
+
+async function registry({ cluster, docker, report }: Run): Promise<void> {
+  await shareImages(cluster, docker, report);
 }
 
 /** Only in a deploy: the status that ends a `start` shows a backup that is still to come. */

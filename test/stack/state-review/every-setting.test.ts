@@ -42,6 +42,7 @@ const [pem, otherPem] = ['AAAA', 'BBBB'].map((body) => {
 const values: readonly unknown[] = [
   ...[undefined, true, false, 2, 5, 18, 512, 7500, 'shop', 'app', 'leaving', 'lost', 'never', '30min', '0.0.0.0'],
   ...['192.0.2.9', 'db.example.com', '172.30.7.0/24', '17.12-0+deb13u1', 'host', otherPem],
+  'registry.example.com/team/pgraft',
   ...[
     [3],
     ['shop'],

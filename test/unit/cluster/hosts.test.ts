@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { declaresHosts } from '../../../base/declared-hosts.mjs';
+import { declaresHosts, declaresImageRepository } from '../../../base/declared-hosts.mjs';
 import { machineIdOf, machinesOf } from '../../../cluster/hosts.js';
 import { checkSettings } from '../../../cluster/settings/checks.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
@@ -118,6 +118,14 @@ describe('the machines on record', () => {
     expect(declaresHosts(root, {})).toBe(true);
     expect(declaresHosts(root, { PGRAFT_PREFIX: 'other' })).toBe(false);
     expect(loadSettings(root, { PGRAFT_HOSTS: hosts[1] }).nodes).toBe(1);
+  });
+
+  it('are not taken for imageRepository, with which setup fetches no base image', () => {
+    record({ 1: 'active' });
+    expect(declaresImageRepository(root, {})).toBe(false);
+    expect(declaresImageRepository(root, { PGRAFT_IMAGE_REPOSITORY: 'registry.example.com/pgraft' })).toBe(true);
+    writeFileSync(join(root, '.pgraft/pgraft/settings.json'), '{"imageRepository": "registry.example.com/pgraft"}');
+    expect(declaresImageRepository(root, {})).toBe(true);
   });
 
   it('keep a leaving machine until its server is removed, and do not take it again', () => {

@@ -60,7 +60,7 @@ describe('the image on the machines', () => {
       report: silentReport(),
       local: new Engine('Docker', machines.transport(0)),
     };
-    await Promise.all([1, 2].map(async () => buildCompanionImage(prefix, companion, tools)));
+    await Promise.all([1, 2].map(async () => buildCompanionImage({ prefix, server }, companion, tools)));
     expect(readFileSync(machines.file(1, 'calls'), 'utf8').match(/^build/gm)).toHaveLength(1);
   });
 

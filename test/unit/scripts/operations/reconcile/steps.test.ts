@@ -76,8 +76,8 @@ describe('a hook runs its own steps', () => {
     ['catalog', 'declaration access catalog certificates', 'declaration access certificates'],
     [
       'version',
-      'version declaration site records access architecture extensions takeover images first backup preference',
-      'version declaration site records access takeover images',
+      'version declaration site records access architecture extensions takeover images first backup preference registry',
+      'version declaration site records access takeover images registry',
     ],
     ['protect', 'protection', 'protection'],
     ['pooler', 'companions', ''],

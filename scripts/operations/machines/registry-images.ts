@@ -1,0 +1,56 @@
+/** With `imageRepository`: gets an image that no machine has. A machine builds it only after the registry's word that it is absent. */
+import type { Engine } from '../../access/engine.js';
+import { UserError } from '../../lib/errors.js';
+import { pullImage, pushImage, type Answer, type Wanted } from './registry.js';
+
+export interface Pulled {
+  /** These have the image now. */
+  readonly present: readonly Engine[];
+  /** These were told that the tag is absent, so they reach the registry. */
+  readonly absent: readonly Engine[];
+}
+
+/** @throws UserError if the registry has answered none of the engines */
+export async function pullOnAll(wanted: Wanted, engines: readonly Engine[]): Promise<Pulled> {
+  const answers = await Promise.all(engines.map(async (engine) => pullImage(wanted, engine)));
+  const told = (kind: Answer['kind']) => answers.filter((one) => one.kind === kind).map(({ engine }) => engine);
+  if (told('unknown').length < engines.length) return { present: told('present'), absent: told('absent') };
+  throw new UserError(
+    `image ${wanted.image} cannot be pulled from ${wanted.repository}, and was not built: ${problemsIn(answers)}; ` +
+      `${accessFix(wanted.repository)}, or remove imageRepository to build the images without it`,
+  );
+}
+
+/**
+ * Pushes the image that the engine has just got. If another deploy was faster, the engine takes that one's image.
+ *
+ * @throws UserError; the engine then lacks the image, so that the next deploy does not run what the registry lacks
+ */
+export async function pushNewImage(wanted: Wanted, engine: Engine): Promise<void> {
+  try {
+    const answer = await pullImage(wanted, engine);
+    if (answer.kind === 'unknown') throw new UserError(answer.problem);
+    if (answer.kind === 'absent') await pushImage(wanted.image, answer);
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    // its parents are the builder's cache
+    await engine.run(['image', 'rm', '--no-prune', wanted.image], { deadline: 60_000 });
+    throw new UserError(
+      `image ${wanted.image} is not in ${wanted.repository}, and ${engine.name} cannot push it: ${error.message}; ` +
+        'deploy with a login that may push, or first deploy a cluster with the same image that has such a login',
+    );
+  }
+}
+
+/** Each cause once, with the first engine that has met it. */
+export function problemsIn(answers: readonly Answer[]): string {
+  const failed = answers.filter((answer) => answer.kind === 'unknown');
+  return failed
+    .filter(({ problem }, index) => failed.findIndex((one) => one.problem === problem) === index)
+    .map(({ engine, problem }) => `${engine.name} says: ${problem}`)
+    .join('; ');
+}
+
+function accessFix(repository: string): string {
+  return `see that Docker reaches the registry, and that "docker login ${repository.split('/')[0] ?? ''}" was run on this computer`;
+}
