@@ -136,6 +136,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'preferred-primary': { long: ['extension/server/preferred-primary', 'cluster/preferred-primary'] },
   'report-replica': { long: ['extension/server/report-replica', 'cluster/report-replica'] },
   zones: { long: ['hosts/zones'] },
+  registry: { long: ['hosts/registry'] },
   sites: { long: [...inside('cluster/sites', 'delayed every-command failovers interrupted'), 'hosts/promotion'] },
   'site-faults': { long: inside('cluster/sites', 'changed-source second-faults undo') },
   'last-copy': { long: ['cluster/sites/last-copy'] },

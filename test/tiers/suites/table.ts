@@ -58,6 +58,7 @@ export const suites: readonly Suite[] = [
     ],
   },
   { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
+  { name: 'images', tests: ['hosts/registry'] },
   {
     name: 'releases',
     tests: [
