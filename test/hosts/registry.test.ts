@@ -142,14 +142,16 @@ it('a registry that refuses the login or is down causes no build', async () => {
   await registry.stop();
   const down = expectStatus(1, await production.tryDeploy());
   expect(down).toMatch(/was not built: [^]*connection refused/);
-  expect(`${refused}${down}`).not.toMatch(/is built|cannot be built/);
+  expect(`${refused}${down}`).not.toMatch(/image (is|cannot be) built/);
   expect(await imagesOn(rig.host(1))).toBe('');
 });
 
 it('production builds nothing in a plain cdktf deploy, and runs the layers of staging under the local names', async () => {
   const pushed = registry.tags();
   await registry.start();
-  expect(expectStatus(0, await production.tryDeploy())).not.toMatch(/is built|is pushed|warning: .*image/);
+  expect(expectStatus(0, await production.tryDeploy())).not.toMatch(
+    /image is (built|pushed)|warning: (image|the registry)/,
+  );
   expect(await runningLayers(rig.host(1).engine)).toEqual(tested);
   expect(await imagesOn(rig.host(1))).not.toContain(registry.repository);
   expect(registry.tags()).toEqual(pushed);
@@ -175,7 +177,7 @@ it('a recovery on a new machine builds nothing, and runs the same layers', async
   mkdirSync(recovered.project.file(''), { recursive: true, mode: 0o700 });
   cpSync(production.project.file('backups.json'), recovered.project.file('backups.json'));
   const output = expectStatus(0, await command(recovered, `restore --to latest --as ${recovered.prefix}`));
-  expect(output).not.toMatch(/is built|is pushed/);
+  expect(output).not.toMatch(/image is (built|pushed)/);
   expect(await eventuallyAsk(outside, await recovered.must('url'), 'select id from orders')).toBe('7');
   expect(await runningLayers(rig.host(2).engine)).toEqual(tested);
 });

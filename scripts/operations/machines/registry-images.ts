@@ -3,7 +3,7 @@ import type { Engine } from '../../access/engine.js';
 import { UserError } from '../../lib/errors.js';
 import { pullImage, pushImage, type Answer, type Wanted } from './registry.js';
 
-export interface Pulled {
+interface Pulled {
   /** These have the image now. */
   readonly present: readonly Engine[];
   /** These were told that the tag is absent, so they reach the registry. */

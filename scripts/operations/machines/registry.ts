@@ -38,7 +38,7 @@ const absence = [
 ];
 
 /** `postgres-pgraft:17-abc` is `<repository>:17-abc-amd64`, and `postgres-pgraft-pooler:abc` is `<repository>:pooler-abc-amd64`. */
-export function registryName({ image, repository }: Wanted, architecture: string): string {
+function registryName({ image, repository }: Wanted, architecture: string): string {
   return `${repository}:${image.replace(/^postgres-pgraft[-:]/, '').replace(':', '-')}-${architecture}`;
 }
 
