@@ -176,6 +176,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
       environment: containerDefinition(first, settings, image).env,
       ...(Object.keys(attributes).length > 0 && { attributes }),
       ...(files.length > 0 && { packageFiles: files }),
+      ...(settings.imageRepository !== undefined && { repository: settings.imageRepository }),
     },
     reloadable: reloadableLines(settings),
     ...(settings.backup !== undefined && { backup: settings.backup }),

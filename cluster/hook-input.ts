@@ -127,6 +127,8 @@ export const hookClusterSchema = z.strictObject({
       )
       .readonly()
       .optional(),
+    /** The setting `imageRepository`, which is for the companions' images too. @default - the images are built */
+    repository: z.string().optional(),
   }),
   /** The reloadable PostgreSQL settings, as lines of postgresql.conf. */
   reloadable: z.string(),

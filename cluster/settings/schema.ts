@@ -31,6 +31,7 @@ import {
   type Form,
 } from './forms.js';
 import { hostsSettings } from './hosts.js';
+import { imageRepositorySetting } from './image-repository.js';
 import { standbySettings } from './standby.js';
 import { subnetSetting } from './subnet.js';
 import { tlsSettings } from './tls.js';
@@ -248,6 +249,15 @@ const entries = {
     propDefault: 'the images keep the packages that they were first built with',
     see: 'deploys.md#security-fixes',
     review: inLabel(patchLabel),
+  },
+  imageRepository: {
+    variable: 'PGRAFT_IMAGE_REPOSITORY',
+    schema: imageRepositorySetting,
+    form: asText,
+    description:
+      'A repository in your registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there, and builds and pushes only those that it lacks',
+    propDefault: 'each cluster builds its images',
+    see: '../guide/registry.md',
   },
   postgresSettings: {
     variable: 'PGRAFT_POSTGRES_SETTINGS',

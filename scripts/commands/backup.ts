@@ -94,8 +94,9 @@ export async function run(): Promise<number> {
         return 0;
       }
       if (only) {
-        const { packages } = await withAppSettings(settings, ['packages']);
-        const { backup, bytes, took, lastCommit } = await rehearse(live, settings, { report, end, packages });
+        const { packages, imageRepository } = await withAppSettings(settings, ['packages', 'imageRepository']);
+        const declared = { ...settings, imageRepository };
+        const { backup, bytes, took, lastCommit } = await rehearse(live, declared, { report, end, packages });
         const newest = lastCommit === '' ? '' : `, last commit ${lastCommit}`;
         console.log(`Backup ${backup} can be restored: ${sizeText(bytes)} in ${prettyMs(took)}${newest}.`);
         return 0;

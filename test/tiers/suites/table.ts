@@ -59,7 +59,7 @@ export const suites: readonly Suite[] = [
   },
   { name: 'machines', tests: ['hosts/systemd'] },
   { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
-  { name: 'images', tests: ['cluster/patching'] },
+  { name: 'images', tests: [...inside('cluster', 'package-file patching'), 'hosts/registry'] },
   {
     name: 'releases',
     tests: [
@@ -70,7 +70,6 @@ export const suites: readonly Suite[] = [
       'hosts/upgrade',
     ],
   },
-  { name: 'images', tests: ['cluster/package-file'] },
   { name: 'sites', tests: inside('cluster/sites', 'every-command failovers interrupted last-copy move') },
   { name: 'site-routine', tests: inside('cluster/sites', 'fence restarts routine') },
   { name: 'lived-in', tests: ['cluster/lived-in', 'extension/node/earlier-libraries'] },
