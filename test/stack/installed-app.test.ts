@@ -220,7 +220,8 @@ it.each(['deploy', 'status'])('%s says what to export for the engine of a docker
   mkdirSync(meta, { recursive: true });
   writeFileSync(join(meta, 'meta.json'), JSON.stringify({ Endpoints: { docker: { Host } } }));
   writeFileSync(join(config, 'config.json'), JSON.stringify({ currentContext: 'colima' }));
-  const env = { DOCKER_CONFIG: config, DOCKER_HOST: undefined, DOCKER_CONTEXT: undefined };
+  // with a version, every request is left to the docker that finds no engine, whatever listens at the default socket
+  const env = { DOCKER_CONFIG: config, DOCKER_HOST: undefined, DOCKER_CONTEXT: undefined, DOCKER_API_VERSION: '1.44' };
   const { status, stderr, output } = await type(`npx pgraft-cluster ${command}`, { env });
   expect(status, output).toBe(1);
   expect(stderr).toContain(
