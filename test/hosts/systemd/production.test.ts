@@ -4,7 +4,7 @@
  */
 import type { Server } from 'node:http';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { containerName } from '../../../cluster/topology.js';
 import { eventually } from '../../support/eventually.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
@@ -318,6 +318,8 @@ it('a destroy leaves no container, volume or network, once the data is no longer
   await application.load.end();
   await reader.type('terraform -chdir=cdktf.out/stacks/production destroy', 'yes\n');
   const objects = 'docker ps --all --quiet; docker volume ls --quiet; docker network ls --quiet --filter type=custom';
-  expect(await onEach(async (machine) => machine.run(objects))).toEqual(['', '', '']);
-  expect((await reader.status()).status).not.toBe(0);
+  const left = async () => (await onEach(async (machine) => machine.run(objects))).join('');
+  // the container that holds the lock ends a moment after Terraform
+  await eventually('the last object to go', left, (ids) => ids === '', deadline);
+  expect(await reader.status()).toMatchObject({ status: 2, output: expect.stringContaining('no cluster') as string });
 });

@@ -20,7 +20,7 @@ const view: ClusterView = {
 it('goes on to the later repairs although a pooler misses a standby', async () => {
   vi.mocked(readStatus).mockResolvedValue(view);
   const withLive: Run['withLive'] = async (work) => work({} as Live);
-  const run = { report: silentReport(), withLive } as Run;
+  const run = { report: silentReport(), withLive } as unknown as Run;
   await configureCompanions(run);
   expect(run.healthy).toBeUndefined();
 });
