@@ -94,8 +94,9 @@ export async function run(): Promise<number> {
         return 0;
       }
       if (only) {
-        const { packages, imageRepository } = await withAppSettings(settings, ['packages', 'imageRepository']);
-        const declared = { ...settings, imageRepository };
+        const { packages } = await withAppSettings(settings, ['packages']);
+        // no archive records these, and without them the rehearsal would build another image than the cluster runs
+        const declared = await withAppSettings(settings, ['patchDate', 'imageRepository']);
         const { backup, bytes, took, lastCommit } = await rehearse(live, declared, { report, end, packages });
         const newest = lastCommit === '' ? '' : `, last commit ${lastCommit}`;
         console.log(`Backup ${backup} can be restored: ${sizeText(bytes)} in ${prettyMs(took)}${newest}.`);
