@@ -233,14 +233,14 @@ async function gather(
   const { newer, unknown = [] } = withDocker ? await checkVersion(prefix, changes) : {};
   const connections = reviewConnections(plan);
   const staying = withDocker && changes.declared.length > 0 ? checked.cluster : undefined;
-  const images = staying && (await reviewImages(staying, openDocker()));
+  const images = staying === undefined ? [] : await reviewImages(staying, openDocker());
   return {
     ...found,
     catalog,
     newer,
     warnings: [...found.warnings, ...connections.warnings],
-    remarks: [...found.remarks, ...connections.remarks, ...(images?.remarks ?? [])],
-    unchecked: [...found.unchecked, ...unchecked, ...unknown, ...(images?.unchecked ?? [])],
+    remarks: [...found.remarks, ...connections.remarks, ...images],
+    unchecked: [...found.unchecked, ...unchecked, ...unknown],
   };
 }
 

@@ -11,6 +11,7 @@ import { activeEngines, type Engines } from '../../access/engines.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
+import { withoutCredentials } from '../../plan/redact.js';
 import { problemsIn } from './registry-images.js';
 import { layersOf, lookAtImage, pushImage, type Answer, type Wanted } from './registry.js';
 
@@ -21,23 +22,14 @@ type Finding = { readonly image: string } & (
   | { readonly kind: 'unknown'; readonly problem: string }
 );
 
-/** Sentences for the review. */
-export async function reviewImages(
-  cluster: HookCluster,
-  docker: Engines,
-): Promise<{ remarks: string[]; unchecked: string[] }> {
-  const found = { remarks: [] as string[], unchecked: [] as string[] };
-  for (const finding of await compareAll(cluster, docker)) {
+/** Remarks for the review. They change no verdict, because a deploy needs no registry for an image that a machine has. */
+export async function reviewImages(cluster: HookCluster, docker: Engines): Promise<string[]> {
+  return (await compareAll(cluster, docker)).map((finding) => {
     const { image } = finding;
-    if (finding.kind === 'other') found.remarks.push(`Warning: ${otherBytes(finding)}.`);
-    else if (finding.kind === 'unknown')
-      found.unchecked.push(`Whether the machines' image ${image} is the registry's: ${finding.problem}.`);
-    else
-      found.remarks.push(
-        `The registry lacks ${finding.name}. A deploy that changes the cluster, or ${commandName('start')}, pushes the machines' image ${image}.`,
-      );
-  }
-  return found;
+    if (finding.kind === 'other') return `Warning: ${otherBytes(finding)}.`;
+    if (finding.kind === 'unknown') return `Warning: ${notCompared(finding)}.`;
+    return `The registry lacks ${finding.name}. A deploy that changes the cluster, or ${commandName('start')}, pushes the machines' image ${image}.`;
+  });
 }
 
 /** Pushes the images that the machines had before the setting, or that the registry has lost, and warns of the rest. */
@@ -45,8 +37,7 @@ export async function shareImages(cluster: HookCluster, docker: Engines, report:
   const share = async (finding: Finding) => {
     const { image } = finding;
     if (finding.kind === 'other') report.note(`warning: ${otherBytes(finding)}`);
-    else if (finding.kind === 'unknown')
-      report.note(`warning: image ${image} was not compared with the registry's: ${finding.problem}`);
+    else if (finding.kind === 'unknown') report.note(`warning: ${notCompared(finding)}`);
     else
       try {
         await pushImage(image, finding);
@@ -61,6 +52,10 @@ export async function shareImages(cluster: HookCluster, docker: Engines, report:
   };
   // at once, so that no push waits for another one while the registry's answer grows old
   await Promise.all((await compareAll(cluster, docker)).map(share));
+}
+
+function notCompared({ image, problem }: Finding & { kind: 'unknown' }): string {
+  return `image ${image} was not compared with the registry's: ${withoutCredentials(problem)}`;
 }
 
 function otherBytes({ image, name, engines }: Finding & { kind: 'other' }): string {

@@ -188,7 +188,7 @@ describe('an image that a machine has', () => {
     world.tags.set(name, 'tested');
     for (const [id, layer] of ['', 'own', 'tested', 'own'].entries()) world.images[id]?.set(image, layer);
     world.failures.set(1, { stderr: down });
-    const { remarks } = await reviewImages(cluster, world.docker);
+    const remarks = await reviewImages(cluster, world.docker);
     expect(remarks).toEqual([expect.stringMatching(/ on machine 1 \S+, machine 3 \S+ has other bytes than /)]);
     await shareImages(cluster, world.docker, world.report);
     expect([world.layers(), world.tags.get(name)]).toEqual([['own', 'tested', 'own'], 'tested']);
@@ -197,8 +197,8 @@ describe('an image that a machine has', () => {
   it('is not called the same while the registry is down', async () => {
     world.images[1]?.set(image, 'running');
     world.failures.set(1, { stderr: down });
-    const { unchecked } = await reviewImages(cluster, world.docker);
-    expect(unchecked).toEqual([expect.stringMatching(/^Whether the machines' image .*connection refused/)]);
+    const remarks = await reviewImages(cluster, world.docker);
+    expect(remarks).toEqual([expect.stringMatching(/^Warning: image \S+ was not compared .*connection refused/)]);
   });
 });
 
