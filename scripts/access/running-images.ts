@@ -1,6 +1,6 @@
 /** The images that a cluster's containers run, which differ from the declared ones until a deploy has finished. */
 import type { Companion } from '../../cluster/image-tag.js';
-import { clusterLabel, exporterLabel, nodeLabel, poolerLabel } from '../../cluster/topology.js';
+import { clusterLabel, exporterLabel, nodeLabel, packagesLabel, poolerLabel } from '../../cluster/topology.js';
 import type { Engine } from './engine.js';
 
 type ImageKind = 'server' | Companion;
@@ -17,16 +17,20 @@ export interface RunningImage {
   readonly kind: ImageKind;
   /** Its tag, or its id if the tag now names another image. */
   readonly image: string;
+  /** What the setting `packages` has added to it, as names and fingerprints. */
+  readonly packages: readonly string[];
   readonly engine: Engine;
 }
 
 /** Each image once, also of stopped containers. @throws UnreachableError */
 export async function imagesOn(engine: Engine, prefix: string): Promise<RunningImage[]> {
-  const format = ['{{.Image}}', ...imageKinds.map((kind) => `{{.Label "${labels[kind]}"}}`)].join('\t');
+  const columns = [...imageKinds.map((kind) => labels[kind]), packagesLabel];
+  const format = ['{{.Image}}', ...columns.map((label) => `{{.Label "${label}"}}`)].join('\t');
   const filter = `label=${clusterLabel}=${prefix}`;
   const rows = await engine.rows(['container', 'ls', '--all', '--no-trunc', '--filter', filter, '--format', format]);
   return imageKinds.flatMap((kind, index) => {
-    const images = rows.filter(([, ...values]) => Boolean(values[index])).map(([image = '']) => image);
-    return [...new Set(images)].map((image) => ({ kind, image, engine }));
+    const ofKind = rows.filter(([, ...values]) => Boolean(values[index]));
+    const images = new Map(ofKind.map(([image = '', ...values]) => [image, values[imageKinds.length] ?? '']));
+    return [...images].map(([image, list]) => ({ kind, image, packages: list.split(',').filter(Boolean), engine }));
   });
 }

@@ -1,5 +1,6 @@
 /** Finds the packages in a cluster's images that have newer versions, and words the edit that installs them. */
 import { commandName } from '../../../base/commands.mjs';
+import { isFingerprint, nameOfPackage } from '../../../cluster/package-names.js';
 import { nextPatchDate } from '../../../cluster/patch-date.js';
 import {
   isOwnApp,
@@ -22,6 +23,8 @@ interface NewerPackage {
 
 interface Lookup extends Pick<RunningImage, 'kind' | 'image'> {
   readonly newer: readonly NewerPackage[];
+  /** Those that came from a .deb file, which a new patchDate installs again as it is. @default - none */
+  readonly newerThanFiles?: readonly NewerPackage[];
   /** Why apt could not tell. @default - it could */
   readonly problem?: string;
 }
@@ -38,11 +41,15 @@ export async function findNewerPackages(prefix: string, { engines }: Engines): P
   const all = (await Promise.all(engines.map(async (engine) => imagesOn(engine, prefix)))).flat();
   // on the first machine that has it: the first machine is the one that needs the internet
   const distinct = all.filter((one) => one === all.find(({ image }) => image === one.image));
-  const look = async ({ kind, image, engine }: RunningImage): Promise<Lookup> => {
+  const look = async ({ kind, image, packages, engine }: RunningImage): Promise<Lookup> => {
     // as root, since apt writes its lists
     const apt = { image, user: 'root', network: 'default', entrypoint: 'sh', command: ['-c', lookUp] };
     const { ok, stdout, problem } = await engine.runContainer(apt, { deadline });
-    return ok ? { kind, image, newer: upgradesIn(stdout) } : { kind, image, newer: [], problem };
+    if (!ok) return { kind, image, newer: [], problem };
+    const files = packages.filter(isFingerprint).map(nameOfPackage);
+    const upgrades = upgradesIn(stdout);
+    const newer = upgrades.filter(({ name }) => !files.includes(name));
+    return { kind, image, newer, newerThanFiles: upgrades.filter((one) => !newer.includes(one)) };
   };
   const lookups: Lookup[] = [];
   // one after the other, because apt competes with a server for the machine
@@ -59,17 +66,23 @@ function upgradesIn(simulation: string): NewerPackage[] {
 }
 
 /** Pure. */
-export function lookupLines({ kind, image, newer, problem }: Lookup): string[] {
+export function lookupLines({ kind, image, newer, newerThanFiles = [], problem }: Lookup): string[] {
   const subject = `the image of the ${imageUsers[kind]} (${image})`;
   if (problem !== undefined) {
     const fix = "see that containers reach Debian's packages, and run this again";
     return [`warning: ${subject} was not checked for newer packages: ${terminalLine(problem)}; ${fix}`];
   }
-  if (newer.length === 0) return [`No package in ${subject} has a newer version.`];
+  const ofFiles = newerThanFiles.map(
+    ({ name, installed, newest }) =>
+      `${name} ${installed} comes from a .deb file, and apt offers ${newest}. To update it, replace the file in packages.`,
+  );
+  if (newer.length === 0)
+    return [...ofFiles, `No ${ofFiles.length > 0 ? 'other ' : ''}package in ${subject} has a newer version.`];
   const width = Math.max(...newer.map(({ name }) => name.length));
   return [
     `These packages in ${subject} have newer versions:`,
     ...newer.map(({ name, installed, newest }) => `  ${name.padEnd(width)}  ${installed} → ${newest}`),
+    ...ofFiles,
   ];
 }
 

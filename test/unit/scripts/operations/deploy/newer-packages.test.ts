@@ -32,6 +32,20 @@ it('each image is asked once, and one that cannot be asked is not called current
   ]);
 });
 
+it('a package from a file is no reason for the edit, which would not change it', async () => {
+  const docker = dockerAnswering((args) =>
+    args[0] === 'container'
+      ? `s:1\t1\t\t\tless,own=1.0-1@sha256:${'a'.repeat(64)}\n`
+      : 'Inst own [1.0-1] (2.0-1 Debian:13 [amd64])\n',
+  );
+  const lookups = await findNewerPackages(prefix, docker);
+  expect(lookups.flatMap(({ newer }) => newer)).toEqual([]);
+  expect(lookups.flatMap(lookupLines)).toEqual([
+    'own 1.0-1 comes from a .deb file, and apt offers 2.0-1. To update it, replace the file in packages.',
+    'No other package in the image of the servers (s:1) has a newer version.',
+  ]);
+});
+
 it('the edit names the source of the settings that wins', () => {
   const advice = (isInApp = false) =>
     patchAdvice(parseSettings({ context: { prefix } }), isInApp, new Date('2027-01-05'));
