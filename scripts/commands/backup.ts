@@ -94,8 +94,13 @@ export async function run(): Promise<number> {
         return 0;
       }
       if (only) {
-        const { packages, imageRepository } = await withAppSettings(settings, ['packages', 'imageRepository']);
-        const declared = { ...settings, imageRepository };
+        // the archive records neither the paths of the files nor these two, and the cluster's own image is wanted
+        const { packages, imageRepository, patchDate } = await withAppSettings(settings, [
+          'packages',
+          'imageRepository',
+          'patchDate',
+        ]);
+        const declared = { ...settings, imageRepository, patchDate };
         const { backup, bytes, took, lastCommit } = await rehearse(live, declared, { report, end, packages });
         const newest = lastCommit === '' ? '' : `, last commit ${lastCommit}`;
         console.log(`Backup ${backup} can be restored: ${sizeText(bytes)} in ${prettyMs(took)}${newest}.`);
