@@ -12,7 +12,6 @@ import { backupFolderFix } from '../access/backup-folder.js';
 import { backupProblems } from './backup-lines.js';
 import { tlsProblems } from './certificates.js';
 import { diskProblems, missingDiskOf } from './disks.js';
-import { unreachedProblems } from './pooler-reach.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
@@ -97,7 +96,6 @@ function problemsWith(view: ClusterView, outside: readonly string[]): string[] {
     ...(view.preloadProblems ?? []),
     ...(view.accessProblems ?? []),
     ...poolerProblems(view),
-    ...unreachedProblems(view),
     ...tlsProblems(view),
     ...protectionProblems(view),
   ];

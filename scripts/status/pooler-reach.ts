@@ -100,8 +100,8 @@ export async function findUnreached(
   });
 }
 
-/** Pure. */
-export function unreachedProblems(view: ClusterView): string[] {
+/** A pooler that misses the primary has a problem of its own. One that misses a standby serves its clients today. Pure. */
+export function unreachedRemarks(view: ClusterView): string[] {
   return (view.poolers ?? []).flatMap((pooler) => sentencesOf(view, pooler));
 }
 

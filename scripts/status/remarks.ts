@@ -7,6 +7,7 @@ import { diskRemarks } from './disks.js';
 import { extensionRemarks } from './extensions.js';
 import { exporterRemarks } from './sidecars.js';
 import { pendingRemarks } from './pending-settings.js';
+import { unreachedRemarks } from './pooler-reach.js';
 import { pressureRemarks } from './pressure-remarks.js';
 import { failoverRemarks } from './recent-failovers.js';
 import { sizeText } from './format.js';
@@ -37,6 +38,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...slowRemarks(view),
     ...versionRemarks(view),
     ...networkRemarks(view),
+    ...unreachedRemarks(view),
     ...failoverRemarks(view),
     ...checkpointRemarks(view),
     ...lagRemarks(view),

@@ -8,7 +8,7 @@ import { onlyReading } from '../../lib/one-reading.js';
 import { readStatus } from '../../status/read-status.js';
 import { outsideProblems } from '../../status/takeover.js';
 import { configureExporter, configurePoolers } from '../clients/companions.js';
-import { awaitReplay, reachVerdict, UnreachedError } from './reach-verdict.js';
+import { awaitReplay, reachVerdict } from './reach-verdict.js';
 import { settle } from '../shared/settle.js';
 import type { Run } from '../shared/step.js';
 
@@ -21,17 +21,11 @@ export async function awaitServers({ report, withLive }: Pick<Run, 'report' | 'w
 /** A hook configures its new containers, and `start` those that do not work. */
 export async function configureCompanions(run: Run): Promise<void> {
   if (run.hook === 'pooler' || run.hook === 'exporter') await configure(run.hook, run, run.report);
-  else {
-    // Only the operator can open a firewall. The later steps still make their repairs, and the last verdict then fails.
-    run.healthy = await awaitVerdict(run, { stopsAtUnreached: true }).catch((error: unknown) => {
-      if (error instanceof UnreachedError) return undefined;
-      throw error;
-    });
-  }
+  else run.healthy = await awaitVerdict(run);
 }
 
 /** Call once the servers have settled. @throws UserError with the problems that npm run status names */
-export async function awaitVerdict(run: Run, { stopsAtUnreached = false } = {}): Promise<ClusterView> {
+export async function awaitVerdict(run: Run): Promise<ClusterView> {
   const repair = async (companion: Companion) => {
     const quiet = nestedReport(() => undefined);
     await configure(companion, run, quiet);
@@ -40,7 +34,7 @@ export async function awaitVerdict(run: Run, { stopsAtUnreached = false } = {}):
   // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
   const look = async () => onlyReading(async () => run.withLive(readStatus));
   return run.report.step('the cluster is healthy', async (progress) =>
-    reachVerdict({ look, repair, clock: systemClock, progress, isRestored: run.isRestored, stopsAtUnreached }),
+    reachVerdict({ look, repair, clock: systemClock, progress, isRestored: run.isRestored }),
   );
 }
 

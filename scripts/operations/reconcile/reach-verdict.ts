@@ -6,7 +6,6 @@ import { UserError } from '../../lib/errors.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { architectureProblems } from '../../status/architecture.js';
 import { ownProblemsOf, problemsOf } from '../../status/health.js';
-import { unreachedProblems } from '../../status/pooler-reach.js';
 import { brokenCompanions } from '../../status/sidecars.js';
 import { slotProblems } from '../../status/slot-lines.js';
 import { followFactsOf, onlyLags } from '../../status/standby.js';
@@ -21,13 +20,8 @@ export interface VerdictTools {
   readonly clock: Clock;
   /** Lost slots do not count. The view still has them. */
   readonly isRestored?: boolean | undefined;
-  /** Throws an UnreachedError in place of waiting for a firewall. @default false */
-  readonly stopsAtUnreached?: boolean;
   readonly progress?: (line: string) => void;
 }
-
-/** All that is wrong is that poolers do not reach some servers. */
-export class UnreachedError extends UserError {}
 
 const deadlines = {
   // a companion that has just started, or whose servers have, needs no repair
@@ -38,8 +32,7 @@ const deadlines = {
 };
 
 /** Call once the servers have settled. @throws UserError with the problems that npm run status names */
-export async function reachVerdict(tools: VerdictTools): Promise<ClusterView> {
-  const { look, repair, clock, progress, isRestored, stopsAtUnreached = false } = tools;
+export async function reachVerdict({ look, repair, clock, progress, isRestored }: VerdictTools): Promise<ClusterView> {
   const wait = { deadline: deadlines.healthy, every: 250, fix: `see ${commandName('status')}`, clock };
   const judged = ({ logicalSlots, ...view }: ClusterView): ClusterView => ({
     ...view,
@@ -66,10 +59,7 @@ export async function reachVerdict(tools: VerdictTools): Promise<ClusterView> {
     const [unbuilt] = architectureProblems(view);
     if (unbuilt !== undefined) throw new UserError(`all servers run, but ${unbuilt}`);
     const problems = problemsOf(view);
-    if (problems.length === 0) return found(whole);
-    if (stopsAtUnreached && problems.length === unreachedProblems(view).length)
-      throw new UnreachedError(problems.join('; '));
-    return notYet(problems.join('; '));
+    return problems.length === 0 ? found(whole) : notYet(problems.join('; '));
   };
   return waitUntil('a healthy cluster', healthy, { ...wait, ...(progress && { progress }) });
 }

@@ -225,12 +225,13 @@ it("the status names the poolers that ufw keeps from their own server, and the g
   const own = `${containerName(prefix, machine.id)} at ${machine.address}, port 5432 and 8008`;
   for (const pooler of ['rw', 'ro'])
     expect(problemsIn(output)).toContain(`${prefix}-${pooler}-${machine.id}: it does not reach ${own}`);
-  expect(status).not.toBe(0);
+  expect(status).toBe(0);
   const format = "--format '{{range .IPAM.Config}}{{.Subnet}}{{end}}'";
   const containers = await machine.run(`docker network inspect ${format} ${prefix}-network`);
   const rule = printed('production', '2. Close the ports', 'console', 1).replace('172.18.0.0/16', containers);
   await reader.typeOn(machine, rule);
   await expectWhole();
+  expect((await reader.status()).output).not.toContain('does not reach');
 });
 
 describe('a disk for the data', () => {

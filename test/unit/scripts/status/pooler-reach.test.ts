@@ -10,6 +10,7 @@ import { readCluster } from '../../../../scripts/access/read.js';
 import type { ClusterView } from '../../../../scripts/access/view.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { confirmUnreached, findUnreached } from '../../../../scripts/status/pooler-reach.js';
+import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { brokenCompanions, readExporter, readPoolers } from '../../../../scripts/status/sidecars.js';
 import { three, viewOn } from '../fake-machines.js';
 import { container, failed, fakeDocker, ok, withNode } from '../fakes.js';
@@ -60,7 +61,7 @@ async function statusWith({ open, views: [before, after] = [healthy, healthy], a
   const read = await readPoolers(docker, { poolers: [{ ...pooler, postgres: undefined }], containers }, 1_000);
   vi.mocked(readCluster).mockResolvedValue(after);
   const view = { ...healthy, poolers: await confirmUnreached(sources, before, read ?? []) };
-  return { view, problems: problemsOf(view), commands, postgres, healthPort, sources };
+  return { view, problems: [...problemsOf(view), ...remarksOf(view)], commands, postgres, healthPort, sources };
 }
 
 describe('a pooler of hosts', () => {
@@ -80,6 +81,7 @@ describe('a pooler of hosts', () => {
         `^pgraft-rw-2: it does not reach pgraft-replica1 at ${host}, port ${ports}, .*input rules .* ufw on machine 2 admit its own containers`,
       ),
     ]);
+    expect(problemsOf(view)).toEqual([]);
     expect(brokenCompanions(view)).toEqual([]);
   });
 
