@@ -4,16 +4,14 @@
  */
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { companionTag, patchSettingsOf } from '../../../cluster/image-tag.js';
-import { exportersOf } from '../../../cluster/topology.js';
 import type { Engine } from '../../access/engine.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
 import { UserError } from '../../lib/errors.js';
-import { programDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { problemsIn } from './registry-images.js';
 import { layersOf, lookAtImage, pushImage, type Answer, type Wanted } from './registry.js';
+import { declaredImages } from './declared-images.js';
 
 /** An image that is the same everywhere, or on no machine, has none. */
 type Finding = { readonly image: string } & (
@@ -68,15 +66,7 @@ function otherBytes({ image, name, engines }: Finding & { kind: 'other' }): stri
 async function compareAll(cluster: HookCluster, docker: Engines): Promise<Finding[]> {
   const { repository } = cluster.server;
   if (repository === undefined) return [];
-  const images = [
-    cluster.server.image,
-    ...(cluster.poolers === undefined
-      ? []
-      : [companionTag('pooler', programDirectory, patchSettingsOf(cluster.server))]),
-    ...(exportersOf(cluster).length === 0
-      ? []
-      : [companionTag('exporter', programDirectory, patchSettingsOf(cluster.server))]),
-  ];
+  const images = declaredImages(cluster);
   const findings = images.map(async (image) =>
     compare({ image, repository }, activeEngines(docker).engines).catch((error: unknown): Finding => {
       if (error instanceof UserError) return { image, kind: 'unknown', problem: error.message };

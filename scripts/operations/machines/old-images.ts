@@ -3,14 +3,12 @@
  * keep what a cluster runs and what it would go back to, also from the deploys of another cluster.
  */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { companionTag, patchSettingsOf } from '../../../cluster/image-tag.js';
-import { exportersOf } from '../../../cluster/topology.js';
 import type { Engine } from '../../access/engine.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
 import { UserError } from '../../lib/errors.js';
-import { programDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { required } from '../../lib/shell.js';
+import { declaredImages } from './declared-images.js';
 
 const deadline = 120_000;
 /** See cluster/image-tag.ts. */
@@ -19,15 +17,7 @@ const contentTag = /^(\d\d-)?[0-9a-f]{12}(-[0-9a-f]{8})?$/;
 /** Call when the containers are as declared. It never fails a deploy. */
 export async function removeOldImages(cluster: HookCluster, docker: Engines, report: Report): Promise<void> {
   if (cluster.machines === undefined) return;
-  const images = [
-    cluster.server.image,
-    ...(cluster.poolers === undefined
-      ? []
-      : [companionTag('pooler', programDirectory, patchSettingsOf(cluster.server))]),
-    ...(exportersOf(cluster).length === 0
-      ? []
-      : [companionTag('exporter', programDirectory, patchSettingsOf(cluster.server))]),
-  ];
+  const images = declaredImages(cluster);
   const tidy = async (engine: Engine) => {
     try {
       const old = await Promise.all(images.map(async (image) => imagesBefore(image, cluster.prefix, engine)));
