@@ -88,7 +88,7 @@ const folders = 'lib state access preflight catalog status verify plan operation
 /** The same within scripts/operations/: what all share, then the features, then what runs several of them. */
 const floors = [
   'shared machines entry',
-  'protection settings extensions credentials access backups tls clients passwords leader members recovery sites upgrade',
+  'protection settings extensions credentials access backups tls clients passwords leader drill members recovery sites upgrade',
   'checks adoption reconcile cutover deploy',
 ].flatMap((floor) => floor.split(' '));
 

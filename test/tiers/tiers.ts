@@ -146,6 +146,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   fences: { long: ['cluster/sites/fence', 'hosts/fence'] },
   'site-moves': { long: ['cluster/sites/move'] },
   machines: { long: ['hosts/systemd'] },
+  drill: { long: ['cluster/drill', 'hosts/drill'] },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },
   'broken-links': { long: ['faults/broken-links'] },

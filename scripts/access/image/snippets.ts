@@ -26,6 +26,14 @@ const tryPorts = `timeout "$0" bash -c 'for one; do
     (true <>"/dev/tcp/\${one%:*}/\${one#*:}" && echo "reached=$one") 2>/dev/null &
   done; wait' bash "$@" || [ $? = 124 ]`;
 
+/** `kill -1` spares process 1 and the caller. Outside a container of its own, it would hit processes of the machine. */
+const inOwnContainer = '[ "$(cat /proc/1/comm)" = tini ] || { echo "process 1 is not tini" >&2; exit 1; }';
+/** Takes seconds as $0, and as $1 the command that started it, which must end first or `docker exec` would hang too. */
+const hangOthers = `trap "" HUP INT TERM
+  while kill -0 "$1"; do sleep 0.01; done
+  kill -STOP -1; sleep "$0"; kill -CONT -1`;
+const startDetached = 'setsid --fork bash -c "$0" "$1" $$ </dev/null >/dev/null 2>&1';
+
 export const snippets = {
   file: (path: string) => reads('cat', path),
   replaceSecrets: changes('bash', '-c', replaceFiles),
@@ -39,6 +47,10 @@ export const snippets = {
   /** Prints the id of the disk, its free blocks, and their size. */
   freeSpace: reads('sh', '-c', `stat --file-system --format '%i %a %S' ${versionDirectory}`),
   linkedWal: reads('sh', '-c', linkedWal),
+  /** Ends the container as a crash does, after which Docker starts it again. */
+  killAll: changes('bash', '-c', `${inOwnContainer}; kill -KILL -1`),
+  /** Stops every process of the container. A detached process resumes them, whatever becomes of the caller. */
+  hangAll: (seconds: number) => changes('bash', '-c', `${inOwnContainer}; ${startDetached}`, hangOthers, `${seconds}`),
   /** Prints `<package> <version>` for each. */
   packages: reads('sh', '-c', packages),
   filesOf: (names: readonly string[]) => reads('dpkg-query', '--listfiles', ...names),

@@ -13,6 +13,8 @@ export interface ChangeTools {
   readonly report: Report;
   /** Signals that the user has pressed Ctrl-C. */
   readonly cancellation: Cancellation;
+  /** For work that reboots a machine, which ends that machine's part of the lock. @throws UserError */
+  readonly retakeLock: () => Promise<void>;
 }
 
 /**
@@ -34,7 +36,8 @@ export async function changeCluster<T>(
   refuseDuringRollingUpdate(prefix);
   // a file that cannot be read is named in every mode, before a refusal advises a command that would stop at it
   readSecrets(secretsPath(prefix));
-  return enter(command, { prefix, what, stoppable }, async (cancellation) =>
-    withLive(settings, async (live) => work(live, { report: openReport(), cancellation })),
-  );
+  return enter(command, { prefix, what, stoppable }, async (cancellation, lock) => {
+    const retakeLock = async () => lock.retake?.();
+    return withLive(settings, async (live) => work(live, { report: openReport(), cancellation, retakeLock }));
+  });
 }

@@ -6,6 +6,7 @@ import { unlessRefusal, UserError } from '../../lib/errors.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
 import { expectDisks } from '../machines/disk-checks.js';
 import { lockMachines } from '../machines/lock.js';
+import type { Lock } from '../machines/take-lock.js';
 import { refuseNewerCluster } from '../shared/version.js';
 import { commandModes, refusalOf, type Command } from './command-modes.js';
 
@@ -19,7 +20,7 @@ interface Entry {
   readonly stoppable?: boolean;
 }
 
-type Work<T> = (cancellation: Cancellation) => Promise<T>;
+type Work<T> = (cancellation: Cancellation, lock: Pick<Lock, 'retake'>) => Promise<T>;
 
 /** Returns the work. It runs between the two locks, so that its failure leaves no directory. */
 type Prepare<T> = () => Work<T> | Promise<Work<T>>;
@@ -53,7 +54,7 @@ export async function withLocks<T>(
   const locked = async (cancellation: Cancellation) => {
     try {
       const work = await prepare();
-      return await withOperation(prefix, what, async () => work(cancellation));
+      return await withOperation(prefix, what, async () => work(cancellation, lock));
     } finally {
       await lock.release();
     }

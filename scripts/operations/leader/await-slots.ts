@@ -18,6 +18,7 @@ const deadlines = {
 
 /**
  * @param candidates the servers that may take over
+ * @param left what a refusal says of the cluster
  * @returns those of them that have a copy of every slot, one at least; undefined if there is no slot to keep
  * @throws UserError when a slot would be lost
  */
@@ -26,6 +27,7 @@ export async function awaitSlotCopies(
   view: ClusterView,
   candidates: readonly NodeView[],
   progress: (line: string) => void,
+  left = 'nothing was changed',
 ): Promise<readonly NodeView[] | undefined> {
   const { postgres, endpoint } = primaryOf(view) ?? {};
   const isOn = postgres?.accepting === true && postgres.logicalReplication === true;
@@ -37,7 +39,7 @@ export async function awaitSlotCopies(
     if (slots.length === 0) return found(undefined);
     const plain = slots.filter(({ failover }) => !failover);
     if (plain.length > 0)
-      throw new UserError(`a switchover would lose ${plain.map(described).join('; and ')}; nothing was changed`);
+      throw new UserError(`a switchover would lose ${plain.map(described).join('; and ')}; ${left}`);
     const ready = candidates.filter(({ id }) => slots.every(({ copies }) => copies.includes(id)));
     if (ready.length > 0) return found(ready);
     // a slot moves on only at such a record, which an idle server rarely writes
@@ -52,7 +54,7 @@ export async function awaitSlotCopies(
     }));
     return notYet(`no copy of ${lacking.map(described).join('; nor of ')}`, { hindrances });
   };
-  const fix = `nothing was changed; ${commandName('status')} shows which standbys have a copy`;
+  const fix = `${left}; ${commandName('status')} shows which standbys have a copy`;
   const waiting = { deadline: deadlines.copied, every: 250, fix, clock, progress };
   return waitUntil(`${names} to have every logical slot`, probe, waiting);
 }

@@ -50,7 +50,7 @@ export async function holdCluster(...holding: Parameters<typeof holdLock>): Prom
     ended.abort();
     await lock.release();
   };
-  return { lost: lock.lost, release };
+  return { ...lock, release };
 }
 
 /** Whether the engine answers, nobody has the lock, and yet it cannot be taken. */

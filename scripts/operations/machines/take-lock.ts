@@ -19,6 +19,8 @@ export interface Lock {
   /** Resolves if fewer than a majority of its parts are left before release(). */
   readonly lost: Promise<void>;
   release(): Promise<void>;
+  /** Takes the part of a machine again that has rebooted. @throws UserError @default - the lock renews itself */
+  readonly retake?: (() => Promise<void>) | undefined;
 }
 
 /** Another operator has the lock. */
@@ -50,7 +52,12 @@ export async function takeLock(
     const parts = results.filter((result) => result.kind === 'taken');
     const failures = [...places, ...results].filter((place) => place.kind === 'failed');
     const inherited = places.filter(({ kind }) => kind === 'held').length;
-    const lock = lockOf(parts, inherited > 0 ? 0 : majority(parts.length + failures.length));
+    const needed = inherited > 0 ? 0 : majority(parts.length + failures.length);
+    const lock = lockOf(parts, needed, async () => {
+      const again = await examineAll(prefix, docker, clock.now() + patience, clock);
+      const freed = again.filter((place) => place.kind === 'free');
+      return [...again.filter((place) => place.kind === 'failed'), ...(await takeAll(prefix, freed, holder))];
+    });
     const rival = results.find((result) => result.kind === 'held');
     if (rival === undefined && hasMajority(inherited + parts.length, failures.length)) return lock;
     await lock.release();
@@ -98,20 +105,32 @@ function hasMajority(held: number, failed: number): boolean {
 }
 
 /** @param needed 0 if an ancestor holds the lock, and watches over it */
-function lockOf(parts: readonly Part[], needed: number): Lock {
-  let [left, isReleased] = [parts.length, false];
-  const lost = new Promise<void>((resolve) => {
-    const onEnd = () => {
+function lockOf(first: readonly Part[], needed: number, takeFree: () => Promise<(Part | Place)[]>): Lock {
+  const parts: Part[] = [];
+  let [left, isReleased] = [0, false];
+  let lose: () => void;
+  const lost = new Promise<void>((resolve) => (lose = resolve));
+  const add = (part: Part) => {
+    parts.push(part);
+    left += 1;
+    void part.ended.then(() => {
       left -= 1;
-      if (left < needed && !isReleased) resolve();
-    };
-    for (const { ended } of parts) void ended.then(onEnd);
-  });
+      if (left < needed && !isReleased) lose();
+    });
+  };
+  first.forEach(add);
+  const retake = async () => {
+    const results = await takeFree();
+    results.filter((result) => result.kind === 'taken').forEach(add);
+    const [missed] = results.filter((result) => result.kind !== 'taken');
+    if (missed !== undefined)
+      throw new UserError(`the cluster's lock could not be taken again on ${missed.engine.name}`);
+  };
   const release = async () => {
     isReleased = true;
     await Promise.all(parts.map(async (part) => part.release()));
   };
-  return { lost, release };
+  return { lost, release, retake };
 }
 
 function isOwn(holder: Holder | undefined): boolean {

@@ -26,7 +26,7 @@ export const switchover: Step = {
 };
 
 export const drill: Step = {
-  title: 'drill has another server lead',
+  title: 'drill has another server lead, and with --faults the cluster survives a killed primary',
   commands: ['drill'],
   needs: 'serving',
   async take(team) {
@@ -35,6 +35,12 @@ export const drill: Step = {
     const primary = await team.primary();
     expect(primary).not.toBe(former);
     expect(printed).toContain(`Primary: ${primary}. Failover safe now: yes`);
+    // the former primary gets its copy of the slot when the consumer moves on
+    await team.clients.expectShop();
+    const table = await team.must('drill', '--faults', '--yes', '--step', 'kill-primary');
+    expect(table).toMatch(
+      new RegExp(`^Kill the primary +${primary}( +[\\d.]+ s){5} +[1-9]\\d* +0 +[\\d.]+ s +passed$`, 'm'),
+    );
   },
 };
 

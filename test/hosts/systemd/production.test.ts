@@ -137,6 +137,18 @@ it('step 3 builds the images with the containerd store and deploys, and step 4 c
   await expectFirewalls();
 });
 
+it('the drill of step 5 passes, with a reboot of each machine and a restore from the bucket', async () => {
+  const boots = async () => onEach(async (machine) => machine.run('cat /proc/sys/kernel/random/boot_id'));
+  const before = await boots();
+  const output = await reader.type(`${printed('production', '5. Rehearse').trim()} --yes`);
+  console.info(output);
+  expect(output).toContain('recovered from all 7 faults');
+  expect(output).toContain('A restore from the backup store had every acknowledged row');
+  expect((await boots()).filter((boot) => before.includes(boot))).toEqual([]);
+  await expectWhole();
+  await expectFirewalls();
+});
+
 it('the command that patches the machines upgrades Docker, and reboots each of them', async () => {
   const boots = async () => onEach(async (machine) => machine.run('cat /proc/sys/kernel/random/boot_id'));
   const [[newest, ...older], before] = [await onEach(dockerVersion), await boots()];

@@ -58,6 +58,7 @@ export const suites: readonly Suite[] = [
     ],
   },
   { name: 'machines', tests: ['hosts/systemd'] },
+  { name: 'drill', tests: ['cluster/drill', 'hosts/drill'] },
   { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
   { name: 'images', tests: [...inside('cluster', 'package-file patching'), 'hosts/registry'] },
   {

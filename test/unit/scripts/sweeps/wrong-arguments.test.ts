@@ -23,6 +23,8 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
   ['maintain', [' '], server],
   ['maintain', ['replica1', 'no-such-program-of-mine'], 'there is no program "no-such-program-of-mine"'],
   ['maintain', ['replica1', '--bogus'], 'unknown option "--bogus"'],
+  ['drill', ['--reboot'], "option '--reboot' needs --faults"],
+  ['drill', ['--faults', '--step', 'cable'], 'Allowed choices are kill-primary, hang-primary'],
   ['drill', ['primary'], '"primary": too many arguments, this command takes none'],
   ['verify', ['replica1'], '"replica1": too many arguments, this command takes none'],
   ['verify', ['--repair'], "unknown option '--repair'"],

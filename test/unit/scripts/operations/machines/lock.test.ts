@@ -124,6 +124,28 @@ describe('the lock on the machines', () => {
     await end(2);
     await lost;
   });
+
+  it('outlasts the reboot of one machine after the other, if each part is taken again', async () => {
+    const machines = deployed();
+    const lock = await taken(machines);
+    let isLost = false;
+    void lock.lost.then(() => (isLost = true));
+    for (const id of [1, 2, 3]) {
+      process.kill(Number(readFileSync(machines.file(id, 'pid'), 'utf8')));
+      await eventually(
+        'its part to end',
+        () => machines.locked(),
+        (ids) => !ids.includes(id),
+        30_000,
+      );
+      await lock.retake?.();
+      expect([machines.locked(), isLost]).toEqual([[1, 2, 3], false]);
+    }
+    machines.put('down', [3]);
+    await expect(lock.retake?.()).rejects.toThrow('could not be taken again on machine 3');
+    await lock.release();
+    expect(machines.locked()).toEqual([]);
+  });
 });
 
 describe('the lock on one machine', () => {
