@@ -45,7 +45,7 @@ With --faults it kills the primary, hangs the primary, kills a standby, and make
 then looks for its rows in a restore. It writes only to a database of its own. If you interrupt it, the cluster heals
 by itself. See docs/guide/drill.md.
 
-Exit status: 0 passed, 1 failed or refused, 3 it found no fault but could not check everything.`,
+Exit status: 0 passed, 1 failed or refused, 3 it found no problem but could not check everything.`,
   );
 
 export async function run(): Promise<number> {
@@ -78,7 +78,7 @@ async function runWithFaults({ reboot, step, yes = false, json = false, markdown
       reboots: reboot === true || step === 'reboot',
       confirm,
       report: openReport(output),
-      end: tools.cancellation.end,
+      ...tools.cancellation,
       retakeLock: tools.retakeLock,
     }),
   );

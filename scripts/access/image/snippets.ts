@@ -27,7 +27,8 @@ const tryPorts = `timeout "$0" bash -c 'for one; do
   done; wait' bash "$@" || [ $? = 124 ]`;
 
 /** `kill -1` spares process 1 and the caller. Outside a container of its own, it would hit processes of the machine. */
-const inOwnContainer = '[ "$(cat /proc/1/comm)" = tini ] || { echo "process 1 is not tini" >&2; exit 1; }';
+const inOwnContainer =
+  'grep -qxE "tini|docker-init" /proc/1/comm || { echo "process 1 is not that of the container" >&2; exit 1; }';
 /** Takes seconds as $0, and as $1 the command that started it, which must end first or `docker exec` would hang too. */
 const hangOthers = `trap "" HUP INT TERM
   while kill -0 "$1"; do sleep 0.01; done

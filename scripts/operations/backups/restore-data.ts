@@ -31,6 +31,8 @@ export interface RestoreDataOptions {
   readonly allowPartial?: boolean | undefined;
   /** The data is for a copy under another name, which has lost no slot. @default false */
   readonly isCopy?: boolean;
+  /** The data is only looked at, so an error advises no partial restore. @default - true without a volume */
+  readonly isRehearsal?: boolean;
   readonly report: Report;
   readonly end: AbortSignal;
 }
@@ -102,7 +104,9 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
         .followContainer(container, { input: lines.map((line) => `${line}\n`).join(''), onLine, end })
         .catch((error: unknown) => {
           if (end.aborted || allowPartial || !values.has('shortfall') || !(error instanceof UserError)) throw error;
-          throw new UserError(`${error.message}\n${volume === undefined ? rehearsalFix : restoreFix}`);
+          throw new UserError(
+            `${error.message}\n${(options.isRehearsal ?? volume === undefined) ? rehearsalFix : restoreFix}`,
+          );
         });
     },
   );

@@ -4,19 +4,18 @@ import { programVersion } from '../../../base/version.mjs';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
-import { orInterruptedAt, stoppableClock } from '../../lib/cancellation.js';
+import { orInterruptedAt, stoppableClock, unlessAborted, type Cancellation } from '../../lib/cancellation.js';
 import { systemClock } from '../../lib/clock.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import { creatingCommand } from '../../lib/own-stack.js';
 import { nestedReport } from '../../lib/report.js';
-import { unreachedRemarks } from '../../status/pooler-reach.js';
 import { readStatus } from '../../status/read-status.js';
 import { wayToThree } from '../leader/three-servers.js';
 import { expectRebootable } from '../machines/reboot.js';
 import { chooseClients } from './clients.js';
 import { expectRestarting } from './faults.js';
 import { canLoseServer, judge, notTriedIn, planSteps, type Choice, type Findings, type PlannedStep } from './plan.js';
-import { awaitSlots, expectPrimary, whyUnready } from './readiness.js';
+import { awaitSlots, brokenConnections, expectPrimary, whyUnready } from './readiness.js';
 import { ensureBackup, removeRestores } from './restored-rows.js';
 import { skipped, type DrillResult } from './result.js';
 import { createScratch, dropScratches, newLogin, superuserOf } from './scratch.js';
@@ -24,7 +23,7 @@ import { Steps, type StepTools } from './steps.js';
 import { Traffic } from './traffic.js';
 import { readWarning } from './warning.js';
 
-export interface DrillOptions extends Choice, Pick<StepTools, 'settings' | 'report' | 'end' | 'retakeLock'> {
+export interface DrillOptions extends Choice, Cancellation, Pick<StepTools, 'settings' | 'report' | 'retakeLock'> {
   /** Shows the lines to the operator. @throws UserError unless they agree */
   readonly confirm: (warning: readonly string[]) => Promise<void>;
 }
@@ -40,7 +39,7 @@ export async function drillFaults(plain: Live, options: DrillOptions): Promise<D
   const view = await report.step('The cluster is healthy', async () => expectHealthy(live));
   const plan = planSteps(view, options);
   const steps = plan.filter(({ skip }) => skip === undefined).map(({ step }) => step);
-  const defects = unreachedRemarks(view);
+  const defects = brokenConnections(view);
   const takesSteps = defects.length === 0 && steps.length > 0;
   if (takesSteps) {
     await expectRestarting(live, view);
@@ -52,7 +51,7 @@ export async function drillFaults(plain: Live, options: DrillOptions): Promise<D
   const untouched = plan.map(({ step, skip }) => skipped(step, skip ?? 'it found a problem before the first fault'));
   const left = `a fault that was begun ends by itself, and ${commandName('status')} shows when the cluster is healthy again`;
   const run: Run = takesSteps
-    ? await orInterruptedAt(end, withScratch(live, plan, options), () => left)
+    ? await orInterruptedAt(end, unlessAborted(options.insist, withScratch(live, plan, options)), () => left)
     : { steps: untouched, defects, obstacles: [], notTried: [] };
   const tooSmall = `The cluster cannot lose a server, so the drill has tried no failover. To get three servers: ${wayToThree(view)}`;
   const obstacles = [...run.obstacles, ...(canLoseServer(view) || options.step !== undefined ? [] : [tooSmall])];
@@ -85,41 +84,31 @@ async function expectHealthy(live: Live): Promise<ClusterView> {
 async function withScratch(live: Live, plan: readonly PlannedStep[], options: DrillOptions): Promise<Run> {
   const { report, end } = options;
   const login = newLogin();
+  const drop = async (user?: string) =>
+    dropScratches(superuserOf(live).sql, expectPrimary(await readExistingCluster(live)).endpoint, user);
   let traffic: Traffic | undefined;
   try {
     const { addresses, notTried } = await report.step('The scratch database is made', async (progress) => {
-      if ((await removeLeftovers(live)) > 0) report.note('removed what an interrupted drill or restore had left');
+      if ((await drop()) + (await removeRestores(live)) > 0)
+        report.note('removed what an interrupted drill or restore had left');
       const view = await readExistingCluster(live);
       if (plan.some(({ step, skip }) => step === 'restore' && skip === undefined))
         await ensureBackup(live, view, { report: nestedReport(progress), end });
       await createScratch(live, expectPrimary(view).endpoint, login);
       return chooseClients(live, login);
     });
-    // the clients must not end at Ctrl-C with an error of their own
-    traffic = new Traffic(addresses, systemClock);
+    traffic = new Traffic(addresses, systemClock, end);
     const steps = new Steps({ ...options, live, traffic, database: login.database });
     await steps.take(plan);
-    return { steps: steps.results, defects: [], obstacles: steps.obstacles, notTried };
+    return { steps: steps.results, defects: steps.defects, obstacles: steps.obstacles, notTried };
   } finally {
     await traffic?.stop();
+    // Only its own: if the lock was lost, another operator's drill may be running by now.
     await report
-      .step('The scratch database is removed', async () => removeLeftovers(live))
+      .step('The scratch database is removed', async () => drop(login.user))
       .catch((error: unknown) => {
-        report.note(
-          `warning: the database ${login.database}, its role, or a volume ${live.prefix}-restoring-… may be left (${messageOf(error)}); ` +
-            `the next ${commandName('drill', '--faults')} removes them`,
-        );
+        const next = `the next ${commandName('drill', '--faults')} removes them`;
+        report.note(`warning: the database ${login.database} and its role may be left (${messageOf(error)}); ${next}`);
       });
   }
-}
-
-/** @returns how many things there were */
-async function removeLeftovers(live: Live): Promise<number> {
-  const dropping = async () =>
-    dropScratches(superuserOf(live).sql, expectPrimary(await readExistingCluster(live)).endpoint);
-  const removals = await Promise.allSettled([dropping(), removeRestores(live)]);
-  return removals.reduce((sum, removal) => {
-    if (removal.status === 'rejected') throw removal.reason;
-    return sum + removal.value;
-  }, 0);
 }

@@ -15,24 +15,18 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { chooseCandidate } from '../leader/drill.js';
 import { switchover } from '../leader/switchover.js';
 import { reboot } from '../machines/reboot.js';
-import { candidatesIn } from './readiness.js';
+import { candidatesIn, expectPrimary } from './readiness.js';
 import type { StepName } from './result.js';
 import { superuserOf } from './scratch.js';
+import type { Traffic } from './traffic.js';
 
-export const hangSeconds = 15;
-
-/** Milliseconds. */
-const deadlines = {
-  command: 30_000,
-  restart: 120_000,
-  query: 2_000,
-  election: (hangSeconds - 3) * 1_000,
-  machine: 900_000,
-};
+/** Milliseconds. `beforeResume` is left of a hang when its checks must have ended. */
+const deadlines = { command: 30_000, restart: 120_000, query: 2_000, beforeResume: 3_000, machine: 900_000 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;
 
 export interface FaultTools {
   readonly live: Live;
+  readonly traffic: Traffic;
   readonly end: AbortSignal;
   readonly progress: (line: string) => void;
   /** Call it right before the fault, where the clock of the step starts. */
@@ -50,7 +44,8 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
   'kill-standby': kill,
   switchover: async (_, __, { live, end, progress, begin }) => {
     begin();
-    await switchover(live, { report: nestedReport(progress), end, withBareMajority: true });
+    // the operator has agreed to broken transactions, so a long one in the pool must not fail the step
+    await switchover(live, { report: nestedReport(progress), end, withBareMajority: true, force: true });
   },
   reboot: rebootMachine,
 };
@@ -93,30 +88,39 @@ async function kill({ container, docker: before }: NodeView, _: ClusterView, too
   await waitUntil(`Docker to start ${container} again`, hasRestarted, waiting);
 }
 
-async function hang({ container }: NodeView, view: ClusterView, { live, progress, begin }: FaultTools): Promise<void> {
+/** 20 s by default. A cluster on a slow network has a longer election timeout, and needs that much more. */
+async function readHangSeconds(live: Live, view: ClusterView): Promise<number> {
+  const text = "select setting::int as timeout from pg_settings where name = 'pgraft.election_timeout'";
+  const [row] = await superuserOf(live).sql.query(expectPrimary(view).endpoint, text, { deadline: deadlines.command });
+  return 15 + Math.ceil((5 * Number(row?.['timeout'])) / 1_000);
+}
+
+/** The only fault that keeps a server away for long, so it must show that the others commit without it. */
+async function hang({ container }: NodeView, view: ClusterView, tools: FaultTools): Promise<void> {
+  const { live, traffic, progress, begin } = tools;
   const { docker, clock } = live;
   const { sql } = superuserOf(live);
+  const seconds = await readHangSeconds(live, view);
   begin();
-  const { ok, problem } = await runIn(docker, container, snippets.hangAll(hangSeconds), {
-    deadline: deadlines.command,
-  });
+  const { ok, problem } = await runIn(docker, container, snippets.hangAll(seconds), { deadline: deadlines.command });
   if (!ok) throw new UserError(`${container} could not be hung: ${problem}`);
   const leads = async ({ endpoint }: NodeView) => {
     const asking = { deadline: deadlines.query, isFirm: true };
     const rows = endpoint && (await sql.query(endpoint, 'select pgraft_is_leader() as leads', asking));
     return rows?.[0]?.['leads'] === true;
   };
-  // Only the election must fit into the hang. The promotion may take longer, if there is much WAL to replay.
-  const hasSuccessor = async () => {
-    const answers = await Promise.all(candidatesIn(view).map(async (node) => leads(node).catch(() => false)));
-    return answers.includes(true) ? found(true) : notYet('no standby was elected');
+  let electedAt: number | undefined;
+  const servesWithout = async () => {
+    if (electedAt === undefined) {
+      const answers = await Promise.all(candidatesIn(view).map(async (node) => leads(node).catch(() => false)));
+      if (!answers.includes(true)) return notYet('no standby was elected');
+      electedAt = clock.now();
+    }
+    const unserved = traffic.unservedSince(electedAt);
+    return unserved.length === 0 ? found(true) : notYet(unserved.join('; '));
   };
-  await waitUntil(`another server to take over from ${container}`, hasSuccessor, {
-    deadline: deadlines.election,
-    fix,
-    clock,
-    progress,
-  });
+  const waiting = { deadline: seconds * 1_000 - deadlines.beforeResume, fix, clock, progress };
+  await waitUntil(`the cluster to work without ${container}`, servesWithout, waiting);
 }
 
 async function rebootMachine({ container }: NodeView, _: ClusterView, tools: FaultTools): Promise<void> {

@@ -39,7 +39,7 @@ function whySkipped(step: StepName, view: ClusterView, { step: chosen = step, re
 
 export interface Findings {
   readonly steps: readonly StepResult[];
-  /** Faults of the cluster that belong to no step. */
+  /** Problems of the cluster that belong to no step. */
   readonly defects: readonly string[];
   /** What kept the drill from checking something that applies to this cluster. */
   readonly obstacles: readonly string[];
@@ -56,7 +56,7 @@ export function judge({ steps, defects, obstacles }: Findings): Pick<DrillResult
     return { outcome: 'failed', problems, verdict: 'Do not rely on this cluster before the problem is repaired.' };
   const passed = steps.filter(({ outcome }) => outcome === 'passed');
   if (obstacles.length > 0 || passed.length === 0)
-    return { outcome: 'incomplete', problems, verdict: 'It found no fault, but it could not check everything.' };
+    return { outcome: 'incomplete', problems, verdict: 'It found no problem, but it could not check everything.' };
   const faults = passed.filter(({ step }) => step !== 'restore').length;
   const claims = [
     ...(faults === 0

@@ -4,13 +4,17 @@ import type { Endpoint } from '../../../cluster/endpoints.js';
 import type { Live } from '../../access/open.js';
 import { openWatch } from '../../access/read.js';
 import { primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { unlessAborted } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { underWayText } from '../../status/backup-lines.js';
 import { failoverSafety } from '../../status/failover.js';
 import { problemsOf, votersOf } from '../../status/health.js';
+import { networkRemarks } from '../../status/network.js';
 import { notYetIn } from '../../status/outlook.js';
 import { unreachedRemarks } from '../../status/pooler-reach.js';
 import { readStatus } from '../../status/read-status.js';
+import { readBackupsOf } from '../backups/make-backup.js';
 import { awaitSlotCopies } from '../leader/await-slots.js';
 import { canLoseServer } from './plan.js';
 import { superuserOf } from './scratch.js';
@@ -18,7 +22,7 @@ import { superuserOf } from './scratch.js';
 type Progress = (line: string) => void;
 
 /** Milliseconds. A wait goes on beyond these while a server copies or replays data. */
-const deadlines = { safe: 300_000, healthy: 120_000, checkpoint: 600_000 };
+const deadlines = { safe: 300_000, healthy: 120_000, backup: 600_000, checkpoint: 600_000 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;
 
 /** The problems of the cluster, or else why a failover is not as safe as its size allows. Pure. */
@@ -51,28 +55,21 @@ export async function awaitSafe(live: Live, progress: Progress): Promise<Cluster
   return waitUntil('every server to be back', probe, waiting);
 }
 
-/**
- * Waits for all that the status checks. A pooler that misses a standby is only a remark there, but its clients would be
- * cut off by a failover to that standby. A fault would also abort a running backup.
- *
- * @throws UserError
- */
+/** The status has these only as remarks, because the cluster works until a failover needs that connection. Pure. */
+export function brokenConnections(view: ClusterView): string[] {
+  return [...unreachedRemarks(view), ...networkRemarks(view)];
+}
+
+/** Waits for all that the status checks. @throws UserError */
 export async function awaitHealthy(live: Live, progress: Progress): Promise<ClusterView> {
   const probe = async () => {
     const view = await readStatus(live).catch(asPassing);
     if (view === undefined) return notYet('no server was found');
-    const reasons = [...whyUnready(view), ...unreachedRemarks(view)];
-    if (reasons.length > 0) return notYetIn(view, reasons.join('; '));
-    const backup = view.backups?.underWay;
-    return backup === undefined ? found(view) : notYet('a backup is running', { moving: String(backup.copied) });
+    const reasons = [...whyUnready(view), ...brokenConnections(view)];
+    return reasons.length === 0 ? found(view) : notYetIn(view, reasons.join('; '));
   };
-  return waitUntil('a healthy cluster', probe, {
-    deadline: deadlines.healthy,
-    every: 500,
-    fix,
-    clock: live.clock,
-    progress,
-  });
+  const waiting = { deadline: deadlines.healthy, every: 500, fix, clock: live.clock, progress };
+  return waitUntil('a healthy cluster', probe, waiting);
 }
 
 /** A UserError would end the wait, and Docker does not answer for a while after a reboot. */
@@ -85,13 +82,23 @@ export async function awaitSlots(live: Live, view: ClusterView, progress: Progre
   for (const candidate of candidatesIn(view)) await awaitSlotCopies(live, view, [candidate], progress, left);
 }
 
-/** @returns the cluster as it is at the end @throws UserError when it must not take a fault */
-export async function prepareForFault(live: Live, progress: Progress): Promise<ClusterView> {
-  const view = await awaitSafe(live, progress);
+/** Waits until a fault would cost no backup, no slot and no copy of all data. @throws UserError if that does not come */
+export async function awaitHarmless(
+  live: Live,
+  view: ClusterView,
+  end: AbortSignal,
+  progress: Progress,
+): Promise<void> {
+  const { container, postgres, endpoint } = expectPrimary(view);
+  // The status has a list that is written only before and after a scheduled backup.
+  const hasNoBackup = async () => {
+    const { underWay } = await readBackupsOf(live, container);
+    return underWay === undefined ? found(true) : notYet(underWayText(underWay), { moving: String(underWay.copied) });
+  };
+  const waiting = { deadline: deadlines.backup, every: 1_000, fix, clock: live.clock, progress };
+  if (view.backups !== undefined) await waitUntil('the running backup to end', hasNoBackup, waiting);
   await awaitSlots(live, view, progress, 'the fault was not made');
-  const { postgres, endpoint } = expectPrimary(view);
-  // Without a checkpoint since its promotion, the primary would have to copy all data after the fault (safety.md R19).
+  // Without a checkpoint since its promotion, the primary could not be rewound (safety.md R19).
   if (postgres.accepting && postgres.lacksCheckpoint === true)
-    await superuserOf(live).sql.query(endpoint, 'checkpoint', { deadline: deadlines.checkpoint });
-  return awaitHealthy(live, progress);
+    await unlessAborted(end, superuserOf(live).sql.query(endpoint, 'checkpoint', { deadline: deadlines.checkpoint }));
 }

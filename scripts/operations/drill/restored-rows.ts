@@ -3,11 +3,12 @@ import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import type { Live } from '../../access/open.js';
 import { readRows } from '../../access/programs.js';
 import type { ClusterView } from '../../access/view.js';
-import { UserError } from '../../lib/errors.js';
+import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { expectRoom } from '../backups/database/room.js';
 import {
   createTemporaryVolume,
+  removeTemporaryServer,
   removeTemporaryServers,
   withTemporaryServer,
 } from '../backups/database/temporary-server.js';
@@ -47,7 +48,7 @@ export async function expectRoomForRestore(live: Live, view: ClusterView): Promi
   await expectRoom(docker, beside, { database: 0, wal: 0, temporary: largest + Number(sizes?.['wal']) });
 }
 
-/** The caller removes the volume with removeRestores(). @throws UserError when the restore fails */
+/** @throws UserError when the restore fails */
 export async function findMissingInRestore(
   live: Live,
   settings: Pick<ClusterSettings, 'prefix' | 'backup'>,
@@ -64,16 +65,24 @@ export async function findMissingInRestore(
   const archive = await chooseArchive(live, settings);
   const archived = await archiveNow(live, report);
   const volume = await createTemporaryVolume(engine, prefix);
-  await restoreData({ archive, prefix, moment: { kind: 'latest' }, server, volume, archived, report, end });
-  const rows = await withTemporaryServer(engine, { volume, server, end }, async (session) =>
-    readRows<{ id: number }>({ ...session, database }, missingQuery(ids)),
+  const restore = async () => {
+    const moment = { kind: 'latest' } as const;
+    await restoreData({ archive, prefix, moment, server, volume, archived, isRehearsal: true, report, end });
+    return withTemporaryServer(engine, { volume, server, end }, async (session) =>
+      readRows<{ id: number }>({ ...session, database }, missingQuery(ids)),
+    );
+  };
+  const rows = await restore().finally(async () =>
+    removeTemporaryServer(engine, volume).catch((error: unknown) => {
+      report.note(`warning: the volume ${volume} may be left (${messageOf(error)}); the next drill removes it`);
+    }),
   );
   const newest = (await readBackupsOf(live, beside.container)).made.at(-1)?.name ?? '';
   await expectFound(archive, newest, openStores(prefix, { server: async () => Promise.resolve(server), end }));
   return { where: 'the restored data', ids: rows.map(({ id }) => id) };
 }
 
-/** @returns how many volumes there were */
+/** Only the holder of the cluster's lock may call it. @returns how many volumes there were */
 export async function removeRestores({ docker, prefix }: Live): Promise<number> {
   const counts = await Promise.all(docker.engines.map(async (engine) => removeTemporaryServers(engine, prefix)));
   return counts.reduce((sum, count) => sum + count, 0);

@@ -57,19 +57,26 @@ export async function createScratch(live: Live, primary: Endpoint, { user, passw
     `create role ${user} login password ${literal(verifierOf(password))}; comment on role ${user} is ${literal(mark)}`,
   );
   await run(sql, `create database ${database} owner ${user} template template0`);
+  // The team's own defaults could forbid the writes, or the reads on a standby.
   await withDatabase(live, database, async (inside) =>
     run(
       inside,
       `revoke all on database ${database} from public;
+       alter database ${database} set default_transaction_read_only = off;
+       alter database ${database} set default_transaction_isolation = 'read committed';
        create table ${rowsTable} (id bigint primary key);
        grant select, insert on ${rowsTable} to ${user}`,
     ),
   );
 }
 
-/** Only the holder of the cluster's lock may call it, since another drill may run otherwise. @returns how many there were */
-export async function dropScratches(sql: Sql, primary: Endpoint): Promise<number> {
-  const found = await sql.query(primary, leftoversQuery, { values: [mark], deadline });
+/**
+ * @param user the role of one drill. @default - those of all drills, which only the holder of the cluster's lock may drop
+ * @returns how many there were
+ */
+export async function dropScratches(sql: Sql, primary: Endpoint, user?: string): Promise<number> {
+  const marked = await sql.query(primary, leftoversQuery, { values: [mark], deadline });
+  const found = marked.filter(({ role }) => role === (user ?? role));
   for (const { role, database } of found) {
     // the pools keep their connections to it
     if (typeof database === 'string') await sql.query(primary, `drop database ${database} with (force)`, { deadline });

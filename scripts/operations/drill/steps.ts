@@ -4,14 +4,14 @@ import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView, NodeView } from '../../access/view.js';
 import { isAborted } from '../../lib/cancellation.js';
-import { messageOf, UserError } from '../../lib/errors.js';
+import { messageOf } from '../../lib/errors.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { remainingServers } from '../leader/maintain-plan.js';
 import { awaitServed } from './clients.js';
 import { faults, victimOf, type FaultName } from './faults.js';
 import { findMissing, lossIn } from './missing-rows.js';
 import type { PlannedStep } from './plan.js';
-import { awaitHealthy, awaitSafe, prepareForFault } from './readiness.js';
+import { awaitHarmless, awaitHealthy, awaitSafe } from './readiness.js';
 import { expectRoomForRestore, findMissingInRestore } from './restored-rows.js';
 import { skipped, stepTitles, type StepName, type StepResult } from './result.js';
 import type { Traffic } from './traffic.js';
@@ -32,9 +32,17 @@ export interface StepTools {
 /** Ends the step's line of progress with a cross. */
 class StepFailure extends Error {}
 
+/** Keeps a step from beginning, and is no defect of the cluster. */
+class Obstacle extends Error {}
+
+function asObstacle(error: unknown): never {
+  throw new Obstacle(messageOf(error), { cause: error });
+}
+
 export class Steps {
   readonly results: StepResult[] = [];
-  /** What kept a step from beginning. */
+  /** What was wrong with the cluster between two steps. */
+  readonly defects: string[] = [];
   readonly obstacles: string[] = [];
   #counted = 0;
 
@@ -52,13 +60,19 @@ export class Steps {
   }
 
   #hasStopped(): boolean {
-    return this.obstacles.length > 0 || this.results.some(({ outcome }) => outcome === 'failed');
+    return this.defects.length + this.obstacles.length > 0 || this.results.some(({ outcome }) => outcome === 'failed');
   }
 
   async #attempt(step: StepName, work: () => Promise<unknown>): Promise<void> {
-    const problem = await this.#problemOf(work);
+    let findings = this.defects;
+    const problem = await this.#problemOf(async () =>
+      work().catch((error: unknown) => {
+        if (error instanceof Obstacle) findings = this.obstacles;
+        throw error;
+      }),
+    );
     if (problem === undefined) return;
-    this.obstacles.push(`The drill could not go on to ${stepTitles[step].toLowerCase()}: ${problem}`);
+    findings.push(`The drill could not go on to ${stepTitles[step].toLowerCase()}: ${problem}`);
     this.results.push(skipped(step, 'it stopped at an earlier problem'));
   }
 
@@ -76,10 +90,12 @@ export class Steps {
   }
 
   async #prepare(): Promise<ClusterView> {
-    const { live, traffic, report } = this.tools;
+    const { live, traffic, report, end } = this.tools;
     return report.step('The cluster is ready for a fault', async (progress) => {
       await awaitServed(traffic, live, progress);
-      return prepareForFault(live, progress);
+      await awaitHarmless(live, await awaitHealthy(live, progress), end, progress).catch(asObstacle);
+      // that may have taken minutes
+      return awaitSafe(live, progress);
     });
   }
 
@@ -95,7 +111,7 @@ export class Steps {
       const [next, ...later] = remainingServers(view, done);
       if (next === undefined) return;
       await this.#observe('reboot', next, view);
-      if (!this.#hasStopped()) await this.tools.retakeLock();
+      if (!this.#hasStopped()) await this.tools.retakeLock().catch(asObstacle);
       done.push(next.id);
       isLast = later.length === 0;
     }
@@ -113,7 +129,7 @@ export class Steps {
       const seen: { safeAfterMilliseconds?: number; missing?: number } = {};
       const reasons: string[] = [];
       const ofRecovery = await this.#problemOf(async () => {
-        await faults[step](victim, view, { live, end, progress, begin });
+        await faults[step](victim, view, { live, traffic, end, progress, begin });
         await awaitSafe(live, progress);
         seen.safeAfterMilliseconds = Math.round(live.clock.now() - begun);
         await awaitHealthy(live, progress);
@@ -138,11 +154,10 @@ export class Steps {
     const { live, settings, traffic, database, report, end } = this.tools;
     await report.step('A restore has room', async (progress) => {
       await awaitServed(traffic, live, progress);
-      await expectRoomForRestore(live, await awaitHealthy(live, progress));
+      await expectRoomForRestore(live, await awaitHealthy(live, progress)).catch(asObstacle);
     });
     await traffic.stop();
     const ids = traffic.acknowledged();
-    if (ids.length === 0) throw new UserError('no row was written');
     await this.#record(stepTitles.restore, async (progress) => {
       let loss: { missing?: number; reasons: string[] } = { reasons: [] };
       const problem = await this.#problemOf(async () => {

@@ -1,4 +1,5 @@
 /** The clients of the drill: one at each address, which writes or reads without a break. */
+import { setMaxListeners } from 'node:events';
 import { within, type Clock } from '../../lib/clock.js';
 import { messageOf } from '../../lib/errors.js';
 import { addressText, takesWrites, type AddressName, type Wait } from './result.js';
@@ -109,8 +110,10 @@ export class Traffic {
   readonly #end = new AbortController();
   #lastId = 0;
 
-  /** The clients begin at once. */
-  constructor(addresses: readonly ClientAddress[], clock: Clock) {
+  /** The clients begin at once. @param interrupted stops them */
+  constructor(addresses: readonly ClientAddress[], clock: Clock, interrupted?: AbortSignal) {
+    setMaxListeners(addresses.length, this.#end.signal);
+    interrupted?.addEventListener('abort', () => void this.stop());
     const write = async (connection: Connection) => {
       // A row that got no answer may be there or not, so its id is never used again.
       const id = ++this.#lastId;

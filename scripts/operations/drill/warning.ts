@@ -4,7 +4,6 @@ import { answeringServers, type ClusterView } from '../../access/view.js';
 import { terminalLine } from '../../lib/terminal-text.js';
 import { clustersBeside } from '../machines/other-clusters.js';
 import { applicationName } from './addresses.js';
-import { hangSeconds } from './faults.js';
 import { listOf } from './plan.js';
 import type { StepName } from './result.js';
 import { superuserOf } from './scratch.js';
@@ -23,7 +22,7 @@ const sessionsQuery = `
 
 const deeds: Readonly<Record<StepName, string>> = {
   'kill-primary': 'kill the primary',
-  'hang-primary': `hang the primary for ${hangSeconds} s`,
+  'hang-primary': 'hang the primary',
   'kill-standby': 'kill a standby',
   switchover: 'make a switchover',
   reboot: 'reboot each machine',

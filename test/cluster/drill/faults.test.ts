@@ -12,7 +12,9 @@ import { docker, dockerLines } from '../../support/shell.js';
 import { ctrlC, openTerminal } from '../../support/terminal.js';
 import { WrittenCluster } from '../../support/written-cluster.js';
 
-const context = { pooler: true, backup: { schedule: 'never' }, protectData: true, subnet: '172.30.123.0/24' };
+/** With this default, a standby refuses every statement. */
+const postgresSettings = { default_transaction_isolation: 'serializable' };
+const context = { pooler: true, backup: { schedule: 'never' }, protectData: true, postgresSettings };
 /** It has the names of a drill's leftovers, and lacks their mark. */
 const lookalike = 'drill_0123456789abcdef';
 const deadline = 480_000;
@@ -143,9 +145,9 @@ it('passes at every address, finds its rows in a restore, and removes only what 
     expect([Number(acknowledged) > 0, missing]).toEqual([true, 0]);
   }
   const [, hang] = faults;
-  // the others need a second to notice a hang, and the hung server is away for 15 s
+  // the others need a second to notice a hang, and the hung server is away for 20 s
   expect(hang?.waits.find(({ kind }) => kind === 'servers')?.milliseconds).toBeGreaterThan(500);
-  expect(hang?.safeAfterMilliseconds).toBeGreaterThan(15_000);
+  expect(hang?.safeAfterMilliseconds).toBeGreaterThan(20_000);
   const written = faults.reduce((sum, { acknowledged = 0 }) => sum + acknowledged, 0);
   expect(result.steps.at(-1)?.acknowledged).toBeGreaterThanOrEqual(written);
   expect(result.notTried.join('\n')).toMatch(/did not reboot a machine: all servers share one machine[^]*A cut cable/);

@@ -64,16 +64,18 @@ export async function withTemporaryServer<T>(
 /** Removes those volumes and their containers. Only the holder of the cluster's lock may call it. @returns how many */
 export async function removeTemporaryServers(engine: Engine, prefix: string): Promise<number> {
   const volumes = (await engine.rows(['volume', 'ls', '--quiet', '--filter', `label=${labelOf(prefix)}`])).flat();
-  for (const volume of volumes) {
-    // Docker may be removing a container just now
-    const remove = async () => {
-      const containers = (await engine.rows(['ps', '--all', '--quiet', '--filter', `volume=${volume}`])).flat();
-      if (containers.length > 0) await engine.remove('container', containers, { force: true });
-      const { ok, problem } = await engine.remove('volume', [volume]);
-      return ok ? found(true) : notYet(problem);
-    };
-    const options = { deadline: 120_000, fix: 'see what uses it', clock: systemClock };
-    await waitUntil(`the removal of volume ${volume}`, remove, options);
-  }
+  for (const volume of volumes) await removeTemporaryServer(engine, volume);
   return volumes.length;
+}
+
+export async function removeTemporaryServer(engine: Engine, volume: string): Promise<void> {
+  // Docker may be removing a container just now
+  const remove = async () => {
+    const containers = (await engine.rows(['ps', '--all', '--quiet', '--filter', `volume=${volume}`])).flat();
+    if (containers.length > 0) await engine.remove('container', containers, { force: true });
+    const { ok, problem } = await engine.remove('volume', [volume]);
+    return ok ? found(true) : notYet(problem);
+  };
+  const options = { deadline: 120_000, fix: 'see what uses it', clock: systemClock };
+  await waitUntil(`the removal of volume ${volume}`, remove, options);
 }
