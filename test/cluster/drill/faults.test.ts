@@ -12,9 +12,7 @@ import { docker, dockerLines } from '../../support/shell.js';
 import { ctrlC, openTerminal } from '../../support/terminal.js';
 import { WrittenCluster } from '../../support/written-cluster.js';
 
-/** With this default, a standby refuses every statement. */
-const postgresSettings = { default_transaction_isolation: 'serializable' };
-const context = { pooler: true, backup: { schedule: 'never' }, protectData: true, postgresSettings };
+const context = { pooler: true, backup: { schedule: 'never' }, protectData: true };
 /** It has the names of a drill's leftovers, and lacks their mark. */
 const lookalike = 'drill_0123456789abcdef';
 const deadline = 480_000;
@@ -132,7 +130,11 @@ describe('a drill that is killed', () => {
 });
 
 it('passes at every address, finds its rows in a restore, and removes only what drills have made', async () => {
-  const { status, result, output } = await drill();
+  // with this default, a standby refuses every statement
+  await project.sqlAtPrimary("alter role all set default_transaction_isolation = 'serializable'");
+  const { status, result, output } = await drill().finally(async () =>
+    project.sqlAtPrimary('alter role all reset all'),
+  );
   expect([status, result.outcome, result.problems], output).toEqual([0, 'passed', []]);
   expect(output).toContain('removed what an interrupted drill or restore had left');
   expect(result.steps.map(({ step, outcome }) => `${step} ${outcome}`)).toEqual([
