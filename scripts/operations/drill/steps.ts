@@ -29,6 +29,9 @@ export interface StepTools {
   readonly retakeLock: () => Promise<void>;
 }
 
+/** Milliseconds. */
+const progressInterval = 5_000;
+
 /** Ends the step's line of progress with a cross. */
 class StepFailure extends Error {}
 
@@ -169,10 +172,21 @@ export class Steps {
     });
   }
 
+  /** A server that starts again changes its state every second, which would fill a log. */
+  #calm(progress: Progress): Progress {
+    const { clock } = this.tools.live;
+    let shownAt = clock.now();
+    return (line) => {
+      if (clock.now() - shownAt < progressInterval) return;
+      shownAt = clock.now();
+      progress(line);
+    };
+  }
+
   async #record(title: string, work: (progress: Progress) => Promise<Omit<StepResult, 'outcome'>>): Promise<void> {
     await this.tools.report
       .step(title, async (progress) => {
-        const result = await work(progress);
+        const result = await work(this.#calm(progress));
         const hasFailed = result.reasons.length > 0;
         this.results.push({ ...result, outcome: hasFailed ? 'failed' : 'passed' });
         if (hasFailed) throw new StepFailure();
