@@ -60,7 +60,10 @@ function feature(paths: readonly string[], tests: string): Part {
 
 export const table: readonly Row[] = [
   { paths: ['images/*'], everything: 'nearly every test runs the images' },
-  { paths: ['.ci/*', 'vitest.config.ts'], everything: 'it runs the checks' },
+  {
+    paths: ['.ci/*', '.github/workflows/checks.yml', '.github/actions/*', 'vitest.config.ts'],
+    everything: 'it runs the checks',
+  },
   {
     paths: ['package.json', 'package-lock.json', 'tsconfig.json', 'cdktf.json', '.npmrc', '.gitignore'],
     everything: 'it configures the whole project',

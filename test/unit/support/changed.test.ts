@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { mustRun } from '../../support/shell.js';
 import { explain } from '../../tiers/changed/explain.js';
 import { changeSince } from '../../tiers/changed/git.js';
+import { jobs, jobsFor, wholeGate, withinGate } from '../../tiers/changed/jobs.js';
 import { Selector } from '../../tiers/changed/select.js';
 import { always, matches, rowOf, staticChecks, table } from '../../tiers/changed/table.js';
 import { Users } from '../../tiers/changed/users.js';
@@ -133,6 +134,35 @@ describe('the selection', () => {
     };
     for (const [name, text] of Object.entries(sources)) writeFileSync(join(directory, name), text);
     expect([...new Users(directory, Object.keys(sources)).of(['gone.ts'])]).toEqual(['gone.ts', 'a.ts', 'b.ts']);
+  });
+});
+
+describe('the jobs of a pull request', () => {
+  const jobsOf = (...paths: string[]) => jobsFor(withinGate(select(...paths)));
+
+  it('start no cluster for a page, unless a test types that page on a cluster', () => {
+    const pages = files.filter((file) => file.endsWith('.md') && !/^(test|images)\//.test(file));
+    const typed = {
+      'docs/guide/operate.md': ['code', 'clusters'],
+      'docs/guide/production.md': ['code', 'clusters'],
+      'docs/reference/sql.md': ['code', 'extension'],
+    };
+    const others = pages.filter((page) => !(page in typed));
+    expect(others).toEqual(expect.arrayContaining(['README.md', 'CHANGELOG.md', 'docs/guide/team.md']));
+    expect(jobsOf(...others)).toEqual(['code']);
+    expect(Object.fromEntries(Object.keys(typed).map((page) => [page, jobsOf(page)]))).toEqual(typed);
+  });
+
+  it.each(['new/file.ts', '.github/workflows/checks.yml', '.github/actions/prepare/action.yml'])(
+    'run everything for %s',
+    (path) => {
+      expect(jobsOf(path)).toEqual(jobs);
+      expect(withinGate(select(path))).toMatchObject(wholeGate());
+    },
+  );
+
+  it('are never none, since GitHub refuses an empty matrix', () => {
+    expect(jobsOf()).toEqual(['code']);
   });
 });
 
