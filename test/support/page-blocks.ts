@@ -23,7 +23,8 @@ export function blocksIn(path: string, heading: string, language = 'console'): s
 }
 
 /** npx would take a second to find the program, and ask the registry if it does not. @param directory of the app or checkout */
-export function withProgram(block: string, directory: string): string {
+export function withProgram(printed: string, directory: string): string {
+  const block = printed.replaceAll('npx --no-install ', 'npx ');
   const installed = join('node_modules', 'pgraft-cluster');
   if (existsSync(join(directory, installed)))
     return block.replaceAll('npx pgraft-cluster', `node ${installed}/pgraft_cluster.mjs`);

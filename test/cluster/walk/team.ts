@@ -102,7 +102,7 @@ export class Team {
   /** Runs a line of the shell as a job of CI. */
   async run(line: string, { site, env, cancel }: Typing = {}): Promise<Job> {
     const all = { ...this.app.env, PGRAFT_PREFIX: this.prefix(site), ...env };
-    const installed = line.replace(/^npx /, 'exec node_modules/.bin/');
+    const installed = line.replace(/^npx (--no-install )?/, 'exec node_modules/.bin/');
     const job = await runJob(['bash', '-ec', installed], { cwd: this.app.directory, env: all }, cancel);
     const seconds = (job.milliseconds / 1000).toFixed(0);
     this.transcript.push(`$ ${line} # at ${site ?? this.model.serving}: ${job.status} after ${seconds} s`, job.output);
