@@ -9,6 +9,7 @@ import { withProgram } from '../support/page-blocks.js';
 
 const root = join(import.meta.dirname, '..', '..');
 const secretVariable = /\b(?:PGRAFT|TF|AWS)_\w*(?:KEY|SECRET|PASSWORD|TOKEN)\w*/;
+const urlWithPassword = /:\/\/\w+:\w+@/;
 const mayInstall = /\bnpx (?!--no-install )(?:-\S+ )*pgraft[-_]cluster\b/;
 
 function read(folders: readonly string[], ending: RegExp): { file: string; text: string }[] {
@@ -33,10 +34,12 @@ describe('npx --no-install', () => {
     expect(workflows.flatMap(linesThatMayInstall)).toEqual([]);
   });
 
-  it('is in every block of YAML, and in all blocks of a page that names a variable with a secret', () => {
+  it('is in every block of YAML, and in all blocks of a page that has a secret in a variable or a URL', () => {
     const blocks = read(['.', 'docs', 'examples'], /\.md$/).flatMap(({ file, text: page }) =>
       [...page.matchAll(/^ *```(\w*)\n([^]*?)^ *```/gm)]
-        .filter(([, language = '']) => /^ya?ml$/.test(language) || secretVariable.test(page))
+        .filter(
+          ([, language = '']) => /^ya?ml$/.test(language) || secretVariable.test(page) || urlWithPassword.test(page),
+        )
         .map(([, , text = '']) => ({ file, text })),
     );
     expect(blocks.map(({ file }) => file)).toContain('docs/guide/disaster-recovery.md');
