@@ -1,12 +1,7 @@
-/** The steps of docs/guide/production.md and operate.md, with the addresses of a rig. */
+/** The steps of docs/guide/production.md, with the addresses of a rig. */
 import { blockIn } from '../support/page-blocks.js';
 import type { TestHost } from './rig.js';
 import { operatorAddress } from './rig/network.js';
-
-/** The commands under a heading of operate.md. */
-export function blockOf(heading: string): string {
-  return blockIn('guide/operate.md', heading);
-}
 
 /** Loads the firewall, which admits `hosts` to each other. @param ports by those of the page @param on where it is loaded */
 export async function closePorts(

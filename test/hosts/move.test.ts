@@ -7,7 +7,7 @@ import { ensureImage } from '../support/image.js';
 import { blockIn } from '../support/page-blocks.js';
 import { storeKeys } from '../support/s3-store.js';
 import { eventuallyAsk, psql, withParameters } from './application.js';
-import { blockOf, closePorts } from './guide.js';
+import { closePorts } from './guide.js';
 import { commandDeadline, hostsSetting, Operator } from './operator.js';
 import { openRig, type Rig, type TestHost } from './rig.js';
 import { openStore } from './store.js';
@@ -57,14 +57,14 @@ it('moves from one machine to three as the guide says, with every row and the sa
   expect(await ask(fill)).toMatchObject({ status: 0 });
   await old.must('backup');
   await prepareMachines();
-  await operator.type(blockOf('Before the outage').replace('../old', `'${old.project.directory}'`));
+  await operator.type(blockIn('guide/operate.md', 'Before the outage').replace('../old', `'${old.project.directory}'`));
   const review = await operator.npm('plan');
   expect(review.status, review.output).toBe(2);
 
   expect(await ask(order)).toMatchObject({ status: 0 });
   const stopped = performance.now();
-  await old.type(blockOf('Stop the old cluster'));
-  await operator.type(blockOf('Restore on the machines'));
+  await old.type(blockIn('guide/operate.md', 'Stop the old cluster'));
+  await operator.type(blockIn('guide/operate.md', 'Restore on the machines'));
   const url = await operator.must('url');
   expect(await psql(outside, url, order)).toMatchObject({ status: 0 });
   console.info(`the move kept clients from writing for ${((performance.now() - stopped) / 1_000).toFixed(0)} s`);

@@ -143,7 +143,6 @@ describe('the jobs of a pull request', () => {
   it('start no cluster for a page, unless a test types that page on a cluster', () => {
     const pages = files.filter((file) => file.endsWith('.md') && !/^(test|images)\//.test(file));
     const typed = {
-      'docs/guide/operate.md': ['code', 'clusters'],
       'docs/guide/production.md': ['code', 'clusters'],
       'docs/reference/sql.md': ['code', 'extension'],
     };
