@@ -8,5 +8,5 @@ export function backupFolderFix(error: string): string | undefined {
   const folder = missingFolder.exec(error)?.[1];
   if (folder === undefined) return undefined;
   const quoted = /^[\w./-]+$/.test(folder) ? folder : singleQuoted(folder);
-  return `the backup folder ${folder} is missing: mount its disk, or go on without backups by sudo install -d -o 999 ${quoted}`;
+  return `the backup folder ${folder} is missing: mount its disk, or, to go on without backups, create an empty folder with sudo install -d -o 999 ${quoted}`;
 }

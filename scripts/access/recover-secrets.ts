@@ -88,7 +88,9 @@ async function askServers(docker: Docker, prefix: string, patience: Patience) {
   }
   // a server that did not answer may be the only member, or have the only intact copy
   if (doubts.length > 0 && !held.some(isWhole))
-    throw new SecretsUnansweredError(`the secrets are with the servers, and ${doubts.join('; ')}`);
+    throw new SecretsUnansweredError(
+      `the cluster's passwords and keys have to be read from the servers, but ${doubts.join('; ')}`,
+    );
   // read last: a rotation may have saved its progress meanwhile
   return chooseSecrets(held, readSecrets(secretsPath(prefix)));
 }

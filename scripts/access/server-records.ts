@@ -129,7 +129,7 @@ function valueOf<T>({ name, schema }: RecordKind<T>, newest: ReadonlyMap<string,
   const parsed = schema.safeParse(newest.get(name)?.value);
   if (parsed.success) return parsed.data;
   throw new UserError(
-    `${recordFile(name)} of the servers is not of this version; use the version that the status names`,
+    `${recordFile(name)} on the servers has a format that this version of pgraft-cluster cannot read; use the version that the status names`,
   );
 }
 

@@ -34,7 +34,8 @@ export function sshProblem(machine: Target, printed: string): string {
   // banners and warnings come first
   const lines = printed.split(/\s*;\s+/);
   const cause = (lines.findLast((line) => line.startsWith('ssh: ')) ?? lines.at(-1) ?? '').replace(/^ssh: |\.$/g, '');
-  if (/ssh: (command )?not found/.test(printed)) return `${name} needs the program ssh here; install OpenSSH's client`;
+  if (/ssh: (command )?not found/.test(printed))
+    return `this computer lacks the program ssh, which is needed to reach ${name}; install OpenSSH's client`;
   if (/IDENTIFICATION HAS CHANGED|Host key for \S+ has changed/.test(printed)) {
     return `${name} has another host key than the one in your known_hosts; find out why, then see: ${login}`;
   }
@@ -45,7 +46,7 @@ export function sshProblem(machine: Target, printed: string): string {
     return `${name} refuses your SSH key: ${cause}; "${login}" must log in without a question: see ssh-add and ssh-copy-id`;
   }
   const slow = /banner exchange|login took longer/.test(printed)
-    ? '. A slow way there needs a ConnectTimeout in your SSH configuration'
+    ? '. If the connection is only slow, raise ConnectTimeout in your SSH configuration'
     : '';
   return `${name} does not answer: ${cause}; see whether it runs, and try: ${login}${slow}`;
 }

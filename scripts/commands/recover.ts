@@ -69,7 +69,8 @@ export async function run(): Promise<number> {
     const lost = view.machines?.filter(isLost).map(machineName) ?? [];
     if (lost.length > 0)
       report.note(
-        `warning: keep ${lost.join(', ')} off the network until wiped: a majority of the old group would accept writes again, until it reaches a recovered server`,
+        `warning: keep ${lost.join(', ')} off the network until the data there is wiped: if a majority of the old servers came back, ` +
+          `they would accept writes as a second cluster until they reach a recovered server`,
       );
     // an emptied server needs it to reach the others
     await copyTls(live.prefix, live.docker);

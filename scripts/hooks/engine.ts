@@ -13,7 +13,8 @@ await main(async () => {
   const directory = resolve(stackOfUnknownEngine(process.env[hookEngineVariable]) ?? '');
   // see run.mjs for the arguments
   const terraform = describeProcess(Number(process.argv[3]))?.command[0] ?? 'terraform';
-  const fix = "only the state tells whether the hooks have the provider's engine; run this again when it can be read";
+  const fix =
+    "the Terraform state is needed to tell whether this deploy's scripts use the same Docker engine as the stack's provider; run this again when it can be read";
   if (!(await expectSameEngine(prefix, await pullObjects(terraform, directory, fix), openEngines())))
     console.log(`uses ${engineText()}, which has to be that of the stack's Docker provider`);
   return 0;

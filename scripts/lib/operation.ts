@@ -59,8 +59,8 @@ export function refuseDuringDeploy(
   // a killed Terraform leaves its lock file behind
   if (!existsSync(lock) || running === undefined) return;
   throw new UserError(
-    `Terraform changes cluster ${prefix} (process ${running.pid}): nothing was changed; run this again when that has ended ` +
-      `(if that is another Terraform, remove ${lock})`,
+    `Terraform is changing cluster ${prefix} (process ${running.pid}): nothing was changed; run this again when that has ended ` +
+      `(if that process works on something else, remove ${lock})`,
   );
 }
 

@@ -94,7 +94,7 @@ function lostMajority(nodes: readonly NodeChange[], { voters }: Facts): Finding[
   const rest = voters.length - lost.length;
   return [
     finding(
-      `The volumes of ${containers(lost)} are gone, and with them a majority: what is left (${rest} of ${voters.length}) cannot elect, ` +
+      `The volumes of ${containers(lost)} are gone, and with them a majority: what is left (${rest} of ${voters.length}) cannot elect a leader, ` +
         `and a deploy cannot recreate the data, so it fails. See ${commandName('recover')}` +
         (rest === 0 ? ', and your backups.' : '.'),
       'It fails: no majority can come back.',

@@ -18,7 +18,10 @@ export function whyStop(
   const status = isBarred ? exitStatusOf('dangerous') : 1;
   // Terraform would apply the rest of the plan around the hook that refuses
   if (refused.length > 0)
-    return { status, message: `nothing was deployed: cluster ${list(refused)} would refuse it; see the review above` };
+    return {
+      status,
+      message: `nothing was deployed: the checks of cluster ${list(refused)} would refuse this deploy; see the review above`,
+    };
   if (!isBarred) return undefined;
   return {
     status,

@@ -43,7 +43,7 @@ export function leftoverBlockers({ prefix, changes, restore, machines }: ReviewI
   const [place, mark] =
     machines === undefined
       ? ['on another Docker engine', '']
-      : ['on other machines', 'mark its dead machines lost, or '];
+      : ['on other machines', "set state: 'lost' for its dead machines in hosts, or "];
   return [
     finding(
       `${cause}, so nothing says that cluster ${prefix} is lost. If it runs ${place}, deploy there, and remove restoreFrom. ` +

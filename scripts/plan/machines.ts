@@ -44,13 +44,15 @@ export function machineWarnings(input: ReviewInput): Finding[] {
   const voting = changes.nodes.filter((node) => changes.deployed.includes(node.id) && node.reportReplica !== true);
   const ifBack =
     voting.filter(({ abandoned }) => abandoned === true).length >= majority(voting.length)
-      ? 'Keep the lost machines off until then: together they are a majority of the old group, and can accept writes.'
+      ? 'Keep the lost machines off until they are wiped: together they are a majority of the old group, and can accept writes.'
       : 'If it comes back, its server serves nobody.';
   const ofGoing = going.map((machine) => {
     const name = machineName(machine);
     if (!isLost(machine)) return finding(`Applications on ${name} lose the cluster's network and all that is on it.`);
     if (situation.kind === 'live' && isHeard(situation.view, machine.id)) {
-      const text = `The server on ${name} still runs, although that is marked lost: shut the machine down, or mark it leaving instead.`;
+      const text =
+        `The server on ${name} still runs, although that machine is marked lost: ` +
+        `shut the machine down, or give it state: 'leaving' in hosts instead.`;
       const leads = situation.view.nodes.some(({ raft }) => raft.available && raft.leaderId === machine.id);
       return leads ? stopsAt(text) : finding(text);
     }
@@ -71,7 +73,7 @@ export function machinesSentence(
   if (active.length === 0) return undefined;
   const may = toleratedFailures(active.length);
   const all = list(active.map(({ id, address }) => `${id} (${address})`));
-  if (may === 0) return `${all}. None may fail: writes stop until it is back.`;
+  if (may === 0) return `${all}. If any of them fails, writes stop until it is back.`;
   return (
     `${all}. Any ${count(may, 'machine')} may fail: another server takes over if the primary was there, and no acknowledged ` +
     `write is lost. With ${may + 1} down, writes stop.`

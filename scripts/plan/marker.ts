@@ -47,7 +47,7 @@ export function markerWarnings({ prefix, marked }: ReviewInput): Finding[] {
   if (marked?.kind !== 'restores') return [];
   return [
     finding(
-      `Cluster ${prefix} has formed, and none of its data is here. Make sure that it is lost: if it still runs elsewhere, ` +
+      `Cluster ${prefix} has existed before, but none of its data is here. Check that it really is lost: if it still runs elsewhere, ` +
         'the deploy makes a second one, and the state forgets the first.',
     ),
   ];

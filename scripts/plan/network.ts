@@ -7,7 +7,7 @@ export function networkWarnings({ situation }: ReviewInput): Finding[] {
   if (situation.kind !== 'live') return [];
   return networkProblems(situation.view).map((problem) =>
     doubt(
-      `Failover is not safe: ${problem}. Until then, writes can stop when leadership moves, and the cluster is not healthy.`,
+      `Failover is not safe: ${problem}. Until that is fixed, writes can stop when leadership moves, and the cluster is not healthy.`,
     ),
   );
 }
@@ -18,6 +18,6 @@ export function linkRemarks({ situation, machines }: ReviewInput): string[] {
   const unchecked = machines === undefined ? undefined : uncheckedLinks(situation.view);
   return [
     ...networkRemarks(situation.view).map((remark) => `A link is broken: ${remark}.`),
-    ...(unchecked === undefined ? [] : [`Failover may not be safe, since ${unchecked}.`]),
+    ...(unchecked === undefined ? [] : [`Failover might not be safe, since ${unchecked}.`]),
   ];
 }

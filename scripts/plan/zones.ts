@@ -59,7 +59,7 @@ export function zonesReview(input: ReviewInput, facts: Facts): ZonesReview | und
 
 function outlook(zones: readonly Zone[], needed: readonly Zone[]): string {
   if (needed.length === 0) return 'Any one zone may fail: writes go on, and no acknowledged write is lost.';
-  if (needed.length === zones.length) return 'No zone may fail.';
+  if (needed.length === zones.length) return 'Writes stop if any zone fails.';
   return `${list(needed.map(({ name }) => name))} must not fail; any other one may.`;
 }
 

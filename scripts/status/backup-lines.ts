@@ -104,7 +104,7 @@ export function backupProblems(view: ClusterView): string[] {
   if (missingSince !== undefined) {
     return [
       `the archive is missing from the backup store since ${momentText(missingSince)}, or lacks archive.info or backup.info: ` +
-        `nothing can be restored, and WAL queues; bring it back, or begin another with ${commandName('backup', '--new-archive')}`,
+        `nothing can be restored, and WAL piles up on the servers; bring the archive back, or begin another with ${commandName('backup', '--new-archive')}`,
     ];
   }
   const newest = made.at(-1);
@@ -112,7 +112,10 @@ export function backupProblems(view: ClusterView): string[] {
   const problems: string[] = [];
   if (failure !== undefined) problems.push(`backups are failing: ${failure}`);
   if (backups.recoveryRefusal !== undefined) problems.push(backups.recoveryRefusal);
-  if (backups.recoveryProblem !== undefined) problems.push(`a recovery may lack files: ${backups.recoveryProblem}`);
+  if (backups.recoveryProblem !== undefined)
+    problems.push(
+      `the backup store might lack files that are needed to recover a lost cluster: ${backups.recoveryProblem}`,
+    );
   if (newest?.hasDamagedPages === true) problems.push(damageSentence(newest));
   if (gap !== undefined) {
     const next = schedule === 'never' ? `you make with ${commandName('backup')}` : 'starts when the store is available';

@@ -76,10 +76,10 @@ export function diskSentence(machine: Machine, { mountPoint, isRequired }: Missi
   const effect = isRequired
     ? `so Docker does not start there. The server's data may be whole on that disk; attach it, and see "${loginCommand(machine)} systemctl status ${mountPoint}"`
     : // A server with older data has forgotten its votes and the writes that it has confirmed.
-      'so Docker writes to the disk beneath. If the server has worked without that mount, do not mount it, because any data on it is older; ' +
+      'so Docker writes to the underlying file system instead. If the server has worked without that mount, do not mount it, because any data on it is older; ' +
       'delete its line in /etc/fstab or its mount unit. Otherwise stop Docker there, mount the disk, and start Docker again';
   return (
     `${machineName(machine)} has no disk mounted at ${mountPoint}, ${effect}. ` +
-    'If the disk with the data cannot come back, mark the machine lost (docs/guide/data-disk.md#if-the-disk-is-missing)'
+    "If the disk with the data cannot come back, set state: 'lost' for that machine in hosts (docs/guide/data-disk.md#if-the-disk-is-missing)"
   );
 }

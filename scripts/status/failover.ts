@@ -85,7 +85,7 @@ export function whyNoPrimary(view: ClusterView): string {
   const { up, voters, needed } = quorumOf(view);
   if (up < needed) {
     const silent = others(view).filter(({ raft }) => !raft.available);
-    return `${count(up, voters)} and ${needed} must, so writes wait; ${describeProblems(view, silent)}`;
+    return `${count(up, voters)}, but a majority needs ${needed}, so writes wait; ${describeProblems(view, silent)}`;
   }
   const leader = leaderOf(view);
   const hint = `it usually takes seconds; if it lasts, see ${commandName('logs')}`;
@@ -134,7 +134,7 @@ function readinessReason(view: ClusterView, primary: NodeView): string | undefin
     view,
     standbys.filter((node) => !ready.includes(node)),
   );
-  return `without ${primary.container} ${ready.length} of ${voters} voters would be ready, and ${needed} must be; ${missing}`;
+  return `if ${primary.container} failed, ${ready.length} of ${voters} voters would be ready, but a majority needs ${needed}; ${missing}`;
 }
 
 function readyStandbys(view: ClusterView, primary: NodeView): NodeView[] {
@@ -154,7 +154,7 @@ function isReady({ raft }: NodeView): boolean {
 function settingReason(view: ClusterView, { container, raft }: NodeView): string | undefined {
   if (raft.available && raft.message !== undefined) return `${container}: ${raft.message}`;
   if (synchronousSetOf(view)?.inForce === true) return undefined;
-  return `${container}: the synchronous setting is not in force yet; it usually takes a moment; if it lasts, see ${commandName('logs')}`;
+  return `${container}: its list of standbys that must confirm commits is not in force yet; it usually takes a moment; if it lasts, see ${commandName('logs')}`;
 }
 
 /** A commit reaches a majority only while enough standbys confirm it. */
@@ -167,7 +167,7 @@ function confirmationReason(view: ClusterView, primary: NodeView): string | unde
     view,
     standbys.filter((node) => !confirms(primary, node)),
   );
-  return `${confirming.length} of ${needed} standbys that must confirm each commit stream, so commits wait; ${missing}`;
+  return `commits wait, because too few standbys are streaming to confirm them (${confirming.length} of the ${needed} needed); ${missing}`;
 }
 
 function confirms(primary: NodeView, node: NodeView): boolean {

@@ -22,7 +22,7 @@ import { sizeText } from './format.js';
 import { idleBackupProblems } from './idle-backup.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
-import { afterFence, followerProblem, siteProblems, standbyMeaning, standbyOf } from './standby.js';
+import { afterFence, fenceMeaning, followerProblem, siteProblems, standbyMeaning, standbyOf } from './standby.js';
 import { startingProblem, votesWhileStarting } from './starting-standby.js';
 import { outsideProblems } from './takeover.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
@@ -148,11 +148,12 @@ function clusterProblems(view: ClusterView): string[] {
   if (unasked !== undefined) return [`${unasked.container} leads, and whether it accepts writes is not known`];
   const problems: string[] = lostMajority === undefined ? [] : [lostMajority];
   const writers = view.nodes.filter(({ postgres }) => postgres.accepting && !postgres.inRecovery);
-  if (writers.length > 1) problems.push(`${names(writers)} are all out of recovery: only the leader should be`);
+  if (writers.length > 1)
+    problems.push(`${names(writers)} each run as a primary (not in recovery), but only the leader should`);
   if (leader === undefined) problems.push(`no Raft leader in term ${newestTerm(view)}`);
   if (primary === undefined) problems.push(`no server accepts writes${waitingLeader(leader)}`);
   else if (!primary.raft.available || !primary.raft.synchronousInForce) {
-    problems.push(`${primary.container}: the synchronous setting is not in force yet`);
+    problems.push(`${primary.container}: its list of standbys that must confirm commits is not in force yet`);
   }
   return problems;
 }
@@ -200,11 +201,13 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
     if (entryPoint?.asked === true) {
       const { phase, message, fenced_by: fencer } = entryPoint.state;
       if (fencer !== undefined)
-        return `it is fenced by cluster ${fencer}, and the others are not yet or no more; ${afterFence}`;
+        return `it is fenced by cluster ${fencer} (${fenceMeaning}), and the other servers are not fenced yet, or no longer; ${afterFence}`;
       // a standby cluster has no members
       const belongs = view.members.some(({ id }) => id === node.id) || standbyOf(view)?.role === 'following';
       const isEmptied = hasEmptyVolume(node) && belongs;
-      const remedy = isEmptied ? `; its volume is empty, and ${commandName('start')} has it copy the data again` : '';
+      const remedy = isEmptied
+        ? `; its volume is empty, so run ${commandName('start')} to copy the data to it again`
+        : '';
       return (
         startingProblem(view, node) ?? `${phase}: ${message || postgres.problem}${copiedPhrase(view, node)}${remedy}`
       );
@@ -237,12 +240,13 @@ function lostProblem(view: ClusterView, { id, entryPoint }: NodeView): string {
   if (entryPoint?.asked === true && entryPoint.state.superseded === 'yes') return entryPoint.state.message;
   const why = entryPoint?.asked === true && entryPoint.state.message !== '' ? ` (${entryPoint.state.message})` : '';
   const leader = leaderOf(view);
-  if (leader === undefined) return `lost its Raft state${why}; a leader would add it again, and there is none`;
+  if (leader === undefined)
+    return `lost its Raft state${why}; only a leader can add it again, and the cluster has no leader`;
   if (!view.members.some((member) => member.id === id)) {
     const command = commandName('recover', leader.name);
-    return `lost its Raft state${why}; ${leader.container} knows it no more, and ${command} (or pgraft_add_node()) adds it`;
+    return `lost its Raft state${why}; the leader ${leader.container} no longer has it as a member; run ${command} (or pgraft_add_node()) to add it`;
   }
-  return `lost its Raft state${why}; is being added again by ${leader.container}`;
+  return `lost its Raft state${why}; it is being added again by ${leader.container}`;
 }
 
 function restartHint({ prefix }: ClusterView, { container, docker }: NodeView, program: string): string {
@@ -264,7 +268,9 @@ function membershipProblem(view: ClusterView, { id, raft }: NodeView): string | 
   }
   const member = view.members.find((candidate) => candidate.id === id);
   if (member === undefined) return 'not a member of the Raft group';
-  return member.voter || isReportReplica(view, id) ? undefined : 'a spare: it does not vote';
+  return member.voter || isReportReplica(view, id)
+    ? undefined
+    : 'it is a spare, which is a member that does not vote yet';
 }
 
 /** The extension's explanation of what blocks the server's role. */
@@ -294,7 +300,7 @@ function streamProblem(view: ClusterView, node: NodeView): string | undefined {
   if (stream.incomplete === true) return 'its new data is being completed: it confirms no commit until then';
   if (stream.state !== 'streaming') return `its stream from ${primary.container} is in state ${stream.state}`;
   if (stream.syncState !== 'quorum' && stream.syncState !== 'sync' && !isReportReplica(view, node.id)) {
-    return `streams, but is not named in the synchronous setting (sync_state ${stream.syncState})`;
+    return `streams, but the primary does not count it among the standbys that confirm commits (sync_state ${stream.syncState})`;
   }
   return undefined;
 }
@@ -323,7 +329,7 @@ export function hopelessSentence(view: ClusterView, voters: readonly number[]): 
   if (gone.length === 0 || !hasFormed(view) || gone.length <= toleratedFailures(voters.length)) return undefined;
   const containers = gone.map(({ container }) => container).join(', ');
   return (
-    `no majority of ${voters.length} can come back: the Raft state of ${containers} is lost. Nothing happens by itself; ` +
+    `no majority of ${voters.length} can come back: the Raft state of ${containers} is lost. The cluster does not repair that by itself; ` +
     `${commandName('recover')} tells from which server the cluster can go on`
   );
 }

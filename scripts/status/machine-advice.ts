@@ -30,7 +30,7 @@ export function lostAdvice(
   // a command does not run a user's stack, and knows only its last deploy
   const votes = ({ id }: Machine) => !members.some((member) => member.id === id && !member.voter);
   if (countIn(marked.filter(votes)) < majority(countIn(machines.filter(votes))))
-    return `${gone}, run this, and then deploy with the same hosts: PGRAFT_HOSTS='${hosts}' ${commandName('recover')}`;
+    return `${gone}, run the following command, and then deploy with the same hosts: PGRAFT_HOSTS='${hosts}' ${commandName('recover')}`;
   const slots = Array.from({ length: maximumNodes }, (_, index) => index + 1);
   const free = slots.filter((id) => !machines.some((one) => one.id === id)).slice(0, ids.length);
   const added = free.length === 1 ? 'a new machine' : 'new machines';
@@ -45,7 +45,7 @@ function asWritten({ ssh, address, ...rest }: Machine) {
 
 /** The problem of a machine that is marked lost, while the other servers hear it. */
 export function stillRunning(machine: Machine): string {
-  return `${machineName(machine)} is marked lost, but its server runs; shut the machine down, or mark it leaving instead`;
+  return `${machineName(machine)} is marked lost, but its server runs; shut the machine down, or give it state: 'leaving' in hosts instead`;
 }
 
 /** Whether the servers that answer are in touch with server `id`. */

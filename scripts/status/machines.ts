@@ -42,13 +42,17 @@ export function machineLines(view: ClusterView, paint: Paint): string[] {
     const returned = view.lostServers?.find((server) => server.id === id);
     if (returned?.writable === true) return paint.bad(`marked lost, but its server at ${address} accepts writes`);
     if (returned !== undefined)
-      return paint.notable(`marked lost, but its server at ${address} still answers; save what you need, and wipe it`);
+      return paint.notable(
+        `marked lost, but its server at ${address} still answers; save what you need from that machine, and then wipe the machine`,
+      );
     const disk = missingDiskOf(view, id);
     if (disk !== undefined) return paint.bad(`its disk is not mounted at ${disk.mountPoint}`);
     if (state !== 'active' && node === undefined) {
       // its server and volume are listed unless the machine does not answer
       const isDone = problem === undefined || view.members.length > 0;
-      return isDone ? `${state}, and no member any more; after the deploy, delete its line` : state;
+      return isDone
+        ? `${state}, and its server is no longer a member; after the deploy, delete its line from hosts`
+        : state;
     }
     if (problem !== undefined) return paint.bad(state === 'lost' ? 'marked lost' : 'does not answer');
     if (node === undefined) return paint.notable('has no server yet');

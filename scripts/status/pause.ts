@@ -9,11 +9,11 @@ export function pauseReason(view: ClusterView, node: NodeView): string | undefin
   const { id, container, raft } = node;
   if (!raft.available || raft.failoverEnabled) return undefined;
   if (hasTimedPause(node))
-    return `failover is paused by a deploy, for a restart of the primary; the servers end that within ${raft.pauseLimit ?? 0} s`;
+    return `failover is paused by a deploy, for a restart of the primary; the servers end the pause within ${raft.pauseLimit ?? 0} s`;
   const psql = raft.writable ? commandName('psql', '-- -c') : `${dockerFor(view, id)} exec ${container} psql -c`;
   return (
-    'failover is paused (failover_enabled is false): only the last primary is promoted; ' +
-    `${psql} "select pgraft_set_config('failover_enabled', 'true')" ends that`
+    'failover is paused (failover_enabled is false): if the primary fails, no other server takes over; ' +
+    `${psql} "select pgraft_set_config('failover_enabled', 'true')" ends the pause`
   );
 }
 

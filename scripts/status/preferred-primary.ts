@@ -17,7 +17,9 @@ export function preferenceLines(view: ClusterView, paint: Paint): string[] {
   if (preference.ids.includes(primary.id)) return [`${line}; ${primary.container} leads`];
   if (votersOf(view).length === 2)
     return [
-      paint.notable(`${line}; ${primary.container} leads until ${commandName('start')}: two servers have no return`),
+      paint.notable(
+        `${line}; ${primary.container} leads until ${commandName('start')}: with two servers, leadership does not return by itself`,
+      ),
     ];
   return [paint.notable(`${line}; ${primary.container} leads ${until(preference, nameOf(preference.candidate))}`)];
 }
@@ -32,7 +34,7 @@ function until({ state, seconds, returns }: Preference, candidate: string): stri
     waits: `for another ${prettyMs(seconds * 1000)}, if ${candidate} stays healthy${backOff}`,
     no_majority: 'until the standbys are a majority without it, and reach each other',
     lags: `until ${candidate} has caught up`,
-    lacks_slots: `until ${candidate} has a copy of every logical slot, which one without failover never gets`,
+    lacks_slots: `until ${candidate} has a copy of every logical slot, but a slot that was made without failover is never copied`,
   };
   return ends[state] ?? 'for the moment';
 }

@@ -74,7 +74,7 @@ function checkpointRemarks(view: ClusterView): string[] {
   if (primary?.postgres.accepting !== true || primary.postgres.lacksCheckpoint !== true) return [];
   if (votersOf(view).length < 2) return [];
   return [
-    `${primary.container} has not finished its first checkpoint as the primary: a failover now may cost it a full clone; ` +
+    `${primary.container} has not finished its first checkpoint as the primary: after a failover now, it might have to copy all data again; ` +
       `if that lasts, see ${commandName('logs', primary.name)}`,
   ];
 }
@@ -96,12 +96,13 @@ function passwordRemarks(view: ClusterView): string[] {
   if (refusing === undefined) return [];
   if (standbyOf(view) !== undefined)
     return [
-      `its source has another password of role postgres: our commands go through docker exec; ${commandName('follow')} takes it`,
+      `the source cluster has another password of role postgres, so the commands log in through docker exec; ${commandName('follow')} fetches that password`,
     ];
   const command = `alter role postgres password '$(${dockerFor(view, refusing.id)} exec ${refusing.container} pgraft-node secret superuser)'`;
   return [
-    `the password of role postgres was changed, or a restore did not find it: our commands go through docker exec. ` +
-      `To keep it, put it into superuser_password of .pgraft/${prefix}/secrets.json; ${commandName('psql', '-- -c')} "${command}" replaces it with the one on record`,
+    `the password of role postgres was changed, or a restore did not find it, so the commands log in through docker exec. ` +
+      `To keep the present password, put it into superuser_password of .pgraft/${prefix}/secrets.json; ` +
+      `${commandName('psql', '-- -c')} "${command}" replaces it with the one on record`,
   ];
 }
 

@@ -22,7 +22,7 @@ export function deadArchiveProblem(prefix: string, facts: readonly FollowFacts[]
   if (silence === undefined || silence <= silenceLimit) return undefined;
   return (
     `cluster ${facts[0]?.source ?? ''} has given no sign of life for ${prettyMs(silence * 1000)}: it is down, does not reach the store, ` +
-    `or backs up elsewhere; see its status. If it is lost, ${commandName('promote', '--force')} takes over`
+    `or backs up elsewhere; see its status. If it is lost, ${commandName('promote', '--force')} makes this cluster take over`
   );
 }
 
@@ -43,9 +43,9 @@ function endingText({ ended = '', successor = '' }: FollowFacts, prefix: string)
   const own = `this cluster, whose own backups have the commits since; ${commandName('restore')} reaches them`;
   if (successor === prefix && ended === 'follows') return `has become a standby of ${own}`;
   if (successor === prefix && ended === 'fenced')
-    return `is fenced by an earlier promotion of ${own}. To go on without them, run ${commandName('promote', '--unfence')} for the source`;
+    return `is fenced by an earlier promotion of ${own}. To give those commits up, run ${commandName('promote', '--unfence')} for the source`;
   const follow = commandName('follow');
-  const turn = `name that in standbyOf, deploy, and run ${commandName('follow', '--again')}`;
+  const turn = `name cluster ${successor} in standbyOf, deploy, and run ${commandName('follow', '--again')}`;
   switch (ended) {
     case 'demoted':
       return `is demoted in favour of cluster ${successor}; ${turn}`;
@@ -58,7 +58,7 @@ function endingText({ ended = '', successor = '' }: FollowFacts, prefix: string)
     case 'off':
       return `has turned its backups off; turn them on, then run ${follow}`;
     case 'destroyed':
-      return `was destroyed; ${commandName('promote', '--force')} goes on with the data here`;
+      return `was destroyed; ${commandName('promote', '--force')} makes this cluster accept writes, with the data that it has`;
     default:
       return 'has left a note that this version cannot read; see its status';
   }

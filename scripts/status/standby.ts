@@ -43,9 +43,10 @@ export function standbyOf(view: ClusterView): StandbyView | undefined {
 
 export function siteProblems(view: ClusterView, { role }: StandbyView): string[] {
   if (role === 'promoting' || view.promotionStage === 'accepted')
-    return [`a promotion is not finished; if none is running, run ${commandName('promote')}`];
+    return [`a promotion is not finished; if no promotion is running, run ${commandName('promote')}`];
   const fencer = view.nodes.map(stateOf).find((state) => state?.fenced_by !== undefined)?.fenced_by;
-  if (role === 'demoted' && fencer !== undefined) return [`it is fenced by cluster ${fencer}; ${afterFence}`];
+  if (role === 'demoted' && fencer !== undefined)
+    return [`it is fenced by cluster ${fencer} (${fenceMeaning}); ${afterFence}`];
   const message = view.nodes.map(stateOf).find((state) => state?.site === 'demoted')?.message;
   return role === 'demoted' ? [`it ${message || 'is demoted'}; ${afterDemotion}`] : [];
 }
@@ -65,16 +66,19 @@ export function onlyLags({ problem, paused, lag = 0, delay }: FollowFacts): bool
 export function promotionRemarks({ promotionStage }: ClusterView): string[] {
   if (promotionStage !== 'asked') return [];
   return [
-    `a promotion has begun, so its source may accept no writes; if none is running, ${commandName('promote')} goes on and ${commandName('promote', '--undo')} takes it back`,
+    `a promotion has begun, so the source cluster has perhaps stopped accepting writes; if no promotion is running, ` +
+      `${commandName('promote')} continues it and ${commandName('promote', '--undo')} takes it back`,
   ];
 }
 
 export const afterDemotion =
   `for that cluster, ${commandName('promote')} finishes the promotion and ${commandName('promote', '--undo')} takes it back. ` +
-  `Once it is finished, deploy this one with standbyOf, and run ${commandName('follow')}`;
+  `Once the promotion is finished, deploy the demoted cluster with standbyOf, and run ${commandName('follow')}`;
+
+export const fenceMeaning = 'that cluster was promoted, and has told the servers here to stop';
 
 export const afterFence =
-  `save the commits that the other site lacks, deploy this one with standbyOf, and run ${commandName('follow')}. ` +
+  `to make this cluster a standby, save the commits that the promoted cluster lacks, deploy this cluster with standbyOf, and run ${commandName('follow')}. ` +
   `If the fence is a mistake, ${commandName('promote', '--unfence')} takes it back`;
 
 /** For a server whose PostgreSQL runs. On a busy machine, it or the entry point may just be too slow to answer. */
@@ -87,7 +91,10 @@ function whyNoPosition({ entryPoint }: NodeView): string {
 function followProblem(facts: FollowFacts): string | undefined {
   const { problem, paused, lag } = facts;
   if (paused !== undefined) {
-    const hold = `its replay is paused; that ends within seconds if the source has raised a limit; after an interrupted promotion, ${commandName('promote', '--force')} with the same options goes on, and ${commandName('start')} resumes the replay`;
+    const hold =
+      `its replay is paused; if the source has raised a limit such as max_connections, the pause ends within seconds. ` +
+      `If a promotion was interrupted, either continue it by ${commandName('promote', '--force')} with the same options, ` +
+      `or resume the replay by ${commandName('start')}`;
     return problem === undefined ? hold : `${problem}; ${hold}`;
   }
   if (problem !== undefined) return problem;
@@ -107,7 +114,7 @@ export function durationText(seconds: number): string {
 
 /** What the verdict means. */
 export function standbyMeaning({ role, source = '' }: StandbyView): string {
-  return role === 'following' ? `a standby of cluster ${source}, which accepts no writes` : 'it accepts no writes';
+  return role === 'following' ? `a standby of cluster ${source}; it accepts no writes` : 'it accepts no writes';
 }
 
 export function sourceLine({ source = '', archive = '', delay = 0 }: StandbyView): string {

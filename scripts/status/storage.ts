@@ -23,13 +23,16 @@ export function storageRemarks(view: ClusterView): string[] {
   const readings = readingsOf(view);
   const full = readings.flatMap(({ container, volume }) =>
     volume && volume.freeBytes < limits.freeShare * volume.sizeBytes
-      ? `${container}: its disk has ${sizeText(volume.freeBytes)} of ${sizeText(volume.sizeBytes)} left, and the server stops when it is full; make room, but never in pg_wal`
+      ? `${container}: its disk has ${sizeText(volume.freeBytes)} of ${sizeText(volume.sizeBytes)} left, ` +
+        `and the server stops when it is full; make room, but never delete files in pg_wal`
       : [],
   );
   // the catalog is the same on all
   const age = Math.max(0, ...readings.map(({ transactionAge = 0 }) => transactionAge));
   const find = `${commandName('psql', '-- -c')} "select datname, age(datfrozenxid) from pg_database"`;
-  const old = `the transaction age is ${countText(age)}, and writes stop at two billion; end what holds vacuum back, then vacuum the oldest database of ${find}`;
+  const old =
+    `the transaction age is ${countText(age)}, and writes stop at two billion; ` +
+    `end what holds vacuum back, then vacuum the database that has the highest age in ${find}`;
   const advised = Math.min(...readings.map(({ advisedBuffers }) => advisedBuffers ?? Infinity));
   const small = `shared_buffers is sized for shared machines; if the servers have theirs to themselves, write into postgresSettings: "shared_buffers": "${advised}MB"`;
   return [

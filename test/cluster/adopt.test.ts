@@ -53,7 +53,7 @@ describe('a running cluster whose Terraform state is lost', () => {
     expect(status.status, status.output).toBe(0);
     const again = await project.npm('adopt');
     expect(again.status, again.output).toBe(1);
-    expect(again.output).toContain(`this checkout has a state of cluster ${project.prefix}`);
+    expect(again.output).toContain(`this checkout already has a Terraform state of cluster ${project.prefix}`);
     const destroyed = await project.npm('destroy', '--yes');
     expect(destroyed.status, destroyed.output).toBe(0);
     expect(await project.objects()).toEqual([]);

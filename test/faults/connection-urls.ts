@@ -75,7 +75,7 @@ export const connectionUrls = (opened: () => ClusterProject) => {
       const successor = await movesOnFrom(killed, 10_000);
       const rest = ['primary', 'replica1', 'replica2'].find((name) => name !== successor && name !== killed);
       expect(await reached(readOnly)).toEqual({ name: rest, recovery: true });
-      expect((await project.npm('status')).stdout).toMatch(/^Failover safe now: no: without \S+ 1 of 3 voters /m);
+      expect((await project.npm('status')).stdout).toMatch(/^Failover safe now: no: if \S+ failed, 1 of 3 voters /m);
       await docker('start', project.container(killed));
       await healthy();
       expect((await project.npm('status')).stdout).toMatch(/^Failover safe now: yes$/m);

@@ -177,7 +177,7 @@ describe('a cluster of three that is written to:', () => {
       async () => switched(standbys[1].name),
       () =>
         new RegExp(
-          `^without ${primary.container} 1 of 3 voters would answer, and 2 must: ${standbys[0].container}: the container is exited`,
+          `^a switchover stops ${primary.container} briefly, and then 1 of 3 voters would answer, but a majority needs 2: ${standbys[0].container}: the container is exited`,
         ),
     ],
     [
@@ -186,7 +186,7 @@ describe('a cluster of three that is written to:', () => {
       async () => maintained(standbys[1].name),
       () =>
         new RegExp(
-          `^${standbys[1].container} cannot go out of service now: without it 1 of 3 voters would be left, and 2 must be`,
+          `^${standbys[1].container} cannot go out of service now: without it, 1 of 3 voters would be left, but a majority needs 2`,
         ),
     ],
   ];
@@ -225,7 +225,8 @@ describe('a cluster of three that is written to:', () => {
       const notRefused = 'it was not refused';
       const refusal = async () => switched().then(() => notRefused, String);
       // while it becomes a standby it does not answer either
-      const lost = /no majority: 1 of 3 voters answers and 2 must, so writes wait; .*; nothing was changed$/;
+      const lost =
+        /no majority: 1 of 3 voters answers, but a majority needs 2, so writes wait; .*; nothing was changed$/;
       const isFinal = (text: string) => text === notRefused || lost.test(text);
       expect(await eventually('the loss to be seen', refusal, isFinal, 10_000)).toMatch(lost);
       await expect(maintained(primary.name)).rejects.toThrow(/cannot go out of service now: .*it was not touched$/);
@@ -307,7 +308,7 @@ describe('a cluster of three that is written to:', () => {
       terminal.type(ctrlC);
       expect(await terminal.end(recovery), terminal.output()).toBe(130);
       expect(terminal.output()).toMatch(
-        /interrupted: (nothing was changed|\S+ is still the primary|leadership is on its way, |\S+ is the primary now; )/,
+        /interrupted: (nothing was changed|\S+ is still the primary|leadership is moving to another server, |\S+ is the primary now; )/,
       );
     } finally {
       terminal.close();

@@ -280,7 +280,7 @@ it('maintain --all --reboot touches nothing if one machine may not reboot, or wo
   const { status, output } = await operator.npm('maintain', '--all', '--reboot');
   rmSync(disabled);
   await rig.host(3).run(rule('deploy ALL=(root) NOPASSWD: ALL'));
-  expect(output).toMatch(/may not reboot machine 3 .* without a password/);
+  expect(output).toMatch(/is not allowed to reboot machine 3 .* without a password/);
   expect(output).toMatch(/Docker does not start when machine 2 .* systemctl enable docker/);
   expect(status).toBe(1);
   expect(await containersOn(members)).toEqual(before);

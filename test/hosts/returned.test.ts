@@ -64,7 +64,7 @@ it('names an old primary that reaches no recovered server, and is unhealthy', as
     deadline,
   );
   const recovery = await npm('recover', survivor.name);
-  expect(recovery.output).toContain('off the network until wiped');
+  expect(recovery.output).toContain('off the network until the data there is wiped');
   expect(recovery.status, recovery.output).toBe(0);
 
   const { status, output } = await npm('status');

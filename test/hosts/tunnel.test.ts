@@ -212,7 +212,7 @@ describe('the tunnel to a machine', () => {
     await remote.startSshd();
     const proxy = `ProxyCommand bash -c 'sleep 7; exec 3<>/dev/tcp/%h/%p; cat <&3 & cat >&3; kill $!'`;
     remote.configureUser({ more: [proxy] });
-    await expect(new Tunnel(remote.machine).open()).rejects.toThrow('needs a ConnectTimeout in your SSH configuration');
+    await expect(new Tunnel(remote.machine).open()).rejects.toThrow('raise ConnectTimeout in your SSH configuration');
     remote.configureUser({ more: [proxy, 'ConnectTimeout 30'] });
     expect(await version()).toBe(mockVersion);
   });

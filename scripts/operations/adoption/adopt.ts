@@ -62,7 +62,10 @@ export async function adopt(declared: ClusterSettings, engines: Engines, report:
   let review!: Review;
   const check = async (settings: ClusterSettings) => {
     review = await report.step('the next deploy is planned', async () => (await planReview(settings)).review);
-    if (review.level === 'dangerous') throw new UserError(`nothing was taken over: ${review.dangers.join('; ')}`);
+    if (review.level === 'dangerous')
+      throw new UserError(
+        `the cluster was not adopted, because the next deploy would be Dangerous: ${review.dangers.join('; ')}`,
+      );
   };
   await replaceState(declared, standing, { docker, report, keepsActual: true, check });
   return review;
@@ -172,7 +175,8 @@ async function refuseKnown(prefix: string): Promise<void> {
   const known = await deployedIds(path);
   if (known.size === 0) return;
   throw new UserError(
-    `this ${projectNoun} has a state of cluster ${prefix} (${path}): ${commandName('plan')} tells what a deploy would do with it; nothing was changed`,
+    `this ${projectNoun} already has a Terraform state of cluster ${prefix} (${path}): ` +
+      `${commandName('plan')} tells what a deploy would do with it; nothing was changed`,
   );
 }
 
@@ -217,7 +221,8 @@ export function mismatchWithHosts(
 ): string | undefined {
   const declared = (id: number) => machines.find((machine) => machine.id === id && isActive(machine));
   const missing = [...members, ...containers.map(({ node }) => node)].find((id) => declared(id) === undefined);
-  if (missing !== undefined) return `there is a server ${missing}, and hosts has no machine ${missing} without a state`;
+  if (missing !== undefined)
+    return `there is a server ${missing}, but machine ${missing} is missing from hosts, or has state: 'leaving' or 'lost' there`;
   const moved = containers.find(
     ({ node, machine, postgres }) => machine !== node || postgres?.host !== declared(node)?.address,
   );

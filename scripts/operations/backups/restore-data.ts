@@ -47,7 +47,7 @@ export interface RestoredData {
 
 /** Milliseconds between progress lines. */
 const progressInterval = 2_000;
-const restoreFix = `Repair the store and try again, or give up the later commits: ${commandName('restore')} takes --allow-partial.`;
+const restoreFix = `Repair the store and try again, or add --allow-partial to ${commandName('restore')}, which gives up the later commits.`;
 const rehearsalFix = `${commandName('backup')} makes a backup that has the later commits.`;
 
 /** @throws UserError when the restore fails, or stops short of what the archive holds; InterruptedError */

@@ -261,7 +261,7 @@ async function expectInRange(live: Live, moment: RecoveryTarget, report: Report)
   // The start of a gap is a cautious estimate, so the restore may still reach the target. It fails if it does not.
   if (ranges.some(({ from }) => moment.at >= from)) {
     report.note(
-      `warning: that time is in a gap of the archive, so the restore may not reach it; certain are times ${available}`,
+      `warning: that time is in a gap of the archive, so the restore might fail to reach it; the archive has no known gap ${available}`,
     );
     return;
   }

@@ -50,10 +50,12 @@ export async function sealArchives(
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
     if (recipients === undefined) {
-      report.note(`warning: the store may not know what archive ${inUse.name} continues: ${error.message}`);
+      report.note(
+        `warning: the backup store might lack the note that says which earlier archive ${inUse.name} continues: ${error.message}`,
+      );
       return;
     }
-    const problem = `the keys of the backups may not be sealed for backup.recipients: ${error.message}`;
+    const problem = `the keys of the backups might not be sealed for backup.recipients, who could then not restore them: ${error.message}`;
     if (!isOptional) throw new UserError(`${problem}; fix that, then run this again`);
     report.note(`warning: ${problem}`);
     return;

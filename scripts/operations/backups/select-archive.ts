@@ -88,7 +88,8 @@ function refuseDemoted(prefix: string, names: readonly string[], demoted: StoreC
   const target = demoted.get(names.toSorted().at(-1) ?? '');
   if (target === undefined) return;
   throw new UserError(
-    `cluster ${prefix} is demoted in favour of cluster ${target}, so no restore makes it writable; give it standbyOf in place of the restore, ` +
+    `cluster ${prefix} is demoted in favour of cluster ${target}, ` +
+      `so a restore must not make it accept writes again; deploy it with standbyOf instead of restoring it, ` +
       `or restore its data under another name with ${commandName('restore', '--as')}`,
   );
 }

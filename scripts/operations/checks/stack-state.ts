@@ -97,7 +97,8 @@ export async function pullManaged(cluster: HookCluster): Promise<Managed | undef
 
 async function pullForHook(): Promise<unknown[]> {
   const directory = process.env[hookDirectoryVariable];
-  const fix = 'only the state tells whether the servers are its own; run this again when it can be read';
+  const fix =
+    'the Terraform state is needed to tell whether the servers belong to this stack; run this again when it can be read';
   return directory === undefined ? [] : pullResources(callingTerraform(), resolve(directory), fix);
 }
 

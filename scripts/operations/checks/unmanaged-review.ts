@@ -33,7 +33,9 @@ export async function reviewUnmanaged(cluster: HookCluster, plan: TerraformPlan,
     ...(blocking.length > 0 && { refusals: [...refusals, foreign ?? unprovenText(cluster.prefix, blocking)] }),
   };
   if (made.length === 0) return result;
-  const remark = `The state lacks ${listed(made)}, which a deploy of this stack has made. ${commandName('deploy')} takes that in, and then plans again.`;
+  const remark =
+    `The state lacks ${listed(made)}, which a deploy of this stack has made. ` +
+    `${commandName('deploy')} adds that to the state, and then plans again.`;
   const undeclared = made
     .filter(({ kind }) => kind === 'container')
     .filter((one) => inTheWay(cluster, [one]).length === 0);

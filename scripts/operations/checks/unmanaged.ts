@@ -142,7 +142,7 @@ export function inTheWay<T extends NamedObject>(cluster: HookCluster, objects: r
 /** Why a deploy is refused for `objects` that are unproven. Without a full stop. */
 export function unprovenText(prefix: string, objects: readonly NamedObject[]): string {
   return (
-    `the Terraform state lacks ${listed(objects)}, and nothing proves that this stack has made that. If it has, as in a ` +
+    `the Terraform state lacks ${listed(objects)}, and it is not known whether this stack has created that. If it has, as in a ` +
     `deploy that was killed, and no other stack has a cluster ${prefix}, run ${commandName('adopt', '--stack <stack>')}; otherwise choose another prefix`
   );
 }

@@ -48,7 +48,7 @@ export async function withClientsHeld<T>(live: Live, options: HoldOptions, chang
   const readers = options.withReads === true ? poolersOf(objects, 'standby') : [];
   const pool = { poolers: [...poolersOf(objects, 'primary'), ...readers], node: primary };
   if (pool.poolers.length === 0) return change();
-  const fix = `end it and run this again, or have it ended by ${forcedCommand}; nothing was changed`;
+  const fix = `end that transaction and run this again, or have it ended by ${forcedCommand}; nothing was changed`;
   const notes: string[] = [];
   try {
     await report
@@ -86,7 +86,7 @@ async function holdPatiently(live: Live, pool: PoolOnServer, waiting: Waiting): 
       const left = stillOpen(open);
       return left.length === 0 ? found(true) : notYet(names(left) + (lastLong && `; before that, ${lastLong}`));
     };
-    await waitUntil('them to end', trial, { ...waiting, clock, deadline: until - clock.now() });
+    await waitUntil("the pool's open transactions to end", trial, { ...waiting, clock, deadline: until - clock.now() });
     if (await hold(live, pool)) return;
     await commandAll(live, pool, ['release']);
     if (holds === mostHolds || clock.now() >= until) {
@@ -94,7 +94,7 @@ async function holdPatiently(live: Live, pool: PoolOnServer, waiting: Waiting): 
       const left = (await openTransactions(live, pool).catch(() => [])).filter(isLong);
       const poolers = pool.poolers.map(({ container }) => container).join(' or ');
       const who = names(left) || `a client keeps its connection of ${poolers} in use`;
-      throw new UserError(`clients were held in vain: ${who}; ${waiting.fix}`);
+      throw new UserError(`the poolers could not pause all their clients: ${who}; ${waiting.fix}`);
     }
   }
 }
@@ -108,7 +108,7 @@ async function holdByForce(live: Live, pool: PoolOnServer, waiting: Waiting, not
     return young.length === 0 ? found(open.filter(isLong)) : notYet(names(young));
   };
   const options = { ...waiting, clock: live.clock, deadline: deadlines.openTransactions };
-  const long = await waitUntil('them to end', decided, options);
+  const long = await waitUntil("the pool's open transactions to end", decided, options);
   const holding = hold(live, pool);
   if (long.length > 0 && (await comesIntoForce(live, pool, holding))) {
     notes.push(...(await end(live, pool, longTransactionSeconds, names(long))));

@@ -137,7 +137,7 @@ async function writeKnown(
       withSecret.includes(role)
         ? `warning: clientCertificate of role ${shownName(role)} differs from the source's data, so its credentials do not work; ` +
             `deploy the source with the same setting, then run ${commandName('follow')}`
-        : `warning: the secret of role ${shownName(role)} is not known here, so its credentials may not work until ` +
+        : `warning: the secret of role ${shownName(role)} is not known here, so its credentials might not work until ` +
             `${commandName('follow')} or ${commandName('promote')} finds or creates the role`,
     );
   }

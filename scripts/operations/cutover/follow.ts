@@ -124,10 +124,13 @@ async function expectAllowed(
   const keeping =
     following === undefined
       ? ''
-      : `\nIf cluster ${following.source} has lost its data, ${commandName('promote', '--force', '--allow-partial')} goes on with the data here. ` +
+      : `\nIf cluster ${following.source} has lost its data, ` +
+        `${commandName('promote', '--force', '--allow-partial')} makes cluster ${prefix} accept writes, with the data that it has. ` +
         `The key of archive ${following.archive.name} is in ${followedKeysPath(prefix, following.source)}`;
   if (protectData || (await readProtection(prefix, live.docker)).held.length > 0)
-    throw new DangerousError(`${danger}. protectData refuses that; deploy it as false first${keeping}`);
+    throw new DangerousError(`${danger}. protectData refuses that; first deploy with protectData: false${keeping}`);
   if (!request.allowDangerous)
-    throw new DangerousError(`${danger}. Save those, then run ${commandName('follow', '--allow-dangerous')}${keeping}`);
+    throw new DangerousError(
+      `${danger}. Save those commits, then run ${commandName('follow', '--allow-dangerous')}${keeping}`,
+    );
 }

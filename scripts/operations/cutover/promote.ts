@@ -53,7 +53,9 @@ export async function promote(live: Live, request: PromoteRequest, report: Repor
   const run = async () => {
     if (earlier?.plan !== undefined && earlier.isFinished !== true) {
       expectSameRequest(earlier, request);
-      report.note(`finishes the promotion of ${momentText(earlier.plan.acceptedAt)}, and demotes no cluster now`);
+      report.note(
+        `this run finishes the promotion that was accepted at ${momentText(earlier.plan.acceptedAt)}, and demotes no cluster now`,
+      );
       return conclude(earlier);
     }
     if (following === undefined) throw noStandby(prefix);
@@ -86,7 +88,7 @@ function votersOf({ cluster }: AppliedDeclaration): AppliedDeclaration['cluster'
 
 function noStandby(prefix: string): UserError {
   return new UserError(
-    `cluster ${prefix} is no standby cluster, so there is nothing to promote; with standbyOf, ${commandName('follow')} makes it one`,
+    `cluster ${prefix} is not a standby cluster, so there is nothing to promote; with standbyOf, ${commandName('follow')} makes it one`,
   );
 }
 
@@ -100,7 +102,9 @@ async function readTarget({ prefix, docker }: Live) {
 function expectSameRequest({ plan }: Promotion, { time }: PromoteRequest): void {
   if (time === undefined || time === plan?.time) return;
   const target = plan?.time === undefined ? 'the end of the archive' : momentText(Number(plan.time) * 1000);
-  throw new UserError(`a promotion to ${target} has begun, and cannot get another time; run ${commandName('promote')}`);
+  throw new UserError(
+    `a promotion to ${target} has begun, and its target time cannot be changed; run ${commandName('promote')} to finish it`,
+  );
 }
 
 interface TakeOver {
@@ -150,8 +154,8 @@ export function forcedText(prefix: string, { source, plan, donor }: Promotion): 
   const isShort = donor?.lastCommit === undefined && positionOf(donor?.lsn ?? '') < positionOf(plan?.limit ?? '0/0');
   return (
     `The last commit that cluster ${prefix} has is ${isExact && !isShort ? 'of' : 'from before'} ${new Date(at).toISOString()}, at or before LSN ${donor?.lsn ?? ''}.\n` +
-    `warning: cluster ${source} may still accept writes, and may hold commits that ${prefix} lacks. Keep its clients away. ` +
-    `Making it a standby replaces that data, which is Dangerous. Subscriptions of ${prefix} are disabled.`
+    `warning: cluster ${source} may still accept writes, and may hold commits that ${prefix} lacks. Keep all clients away from cluster ${source}. ` +
+    `If you make it a standby, its data is replaced, and those commits are lost. Subscriptions of ${prefix} are disabled.`
   );
 }
 

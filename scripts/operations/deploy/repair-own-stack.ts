@@ -59,7 +59,7 @@ async function startContainers(prefix: string, docker: Docker, report: Report): 
 
 /** An older version has deployed the cluster, or its first deploy has failed. */
 async function judgeUndeclared(prefix: string, { containers }: ClusterObjects, report: Report): Promise<ClusterView> {
-  const lack = `the servers of cluster ${prefix} have no declaration yet, so only stopped containers were started`;
+  const lack = `the servers of cluster ${prefix} do not have the deployed settings on record yet, so only stopped containers were started`;
   if (containers.length === 0) throw deployFirst(`cluster ${prefix} has no server`);
   try {
     await awaitServers({ report, withLive: async (work) => withLive({ prefix }, work) });
@@ -69,7 +69,7 @@ async function judgeUndeclared(prefix: string, { containers }: ClusterObjects, r
   const view = await withLive({ prefix }, readStatus);
   const problems = view === undefined ? ['no container is left'] : problemsOf(view);
   if (view === undefined || problems.length > 0) throw deployFirst(`${problems.join('; ')}\n${lack}`);
-  report.note(`warning: ${lack}; ${stackDeploy} stores it`);
+  report.note(`warning: ${lack}; ${stackDeploy} stores those settings`);
   return view;
 }
 

@@ -146,7 +146,8 @@ async function startClusterLocked(
   if (status !== 0 && interruptedBy !== undefined) {
     throw new InterruptedError(
       interruptedBy,
-      `interrupted: what was made so far stays; ${commandName('start')} resumes from there, ${commandName('destroy')} removes it`,
+      `interrupted: what was made so far stays; ${commandName('start')} resumes from there, ` +
+        `and ${commandName('destroy')} removes the whole cluster with all its data`,
     );
   }
   // running it again would not help
@@ -169,7 +170,7 @@ export async function startStopped(objects: ClusterObjects, docker: Docker, repo
       Promise.resolve(`${dockerOn(engine)} unpause ${own.join(' ')}`),
     );
     throw new UserError(
-      `${paused.join(', ')}: paused, and stays so until you say otherwise; run ${commands.join(' && ')}, then ${commandName('start')}`,
+      `${paused.join(', ')}: paused in Docker, and this command does not unpause containers; run ${commands.join(' && ')}, then ${commandName('start')}`,
     );
   }
   // a container that never started is left for Terraform to recreate, possibly with other settings

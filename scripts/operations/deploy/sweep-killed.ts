@@ -125,7 +125,9 @@ export async function stopWhenSafe(container: string, live: Live): Promise<void>
     throw new UserError(
       `${container} is paused; run ${dockerOn(live.docker.engineOf(container))} unpause ${container}, then deploy again`,
     );
-  const fix = `${container} was made by a deploy that was killed, and has to be recreated; fix that, then deploy again`;
+  const fix =
+    `${container} was made by a deploy that was killed, and has to be recreated, ` +
+    `which waits for the other servers; make them healthy, then deploy again`;
   await waitUntil('the others to be healthy', spared, { deadline: deadlines.spared, fix, clock: live.clock });
   await live.docker.stop([container]);
 }

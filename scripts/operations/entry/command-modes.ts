@@ -33,9 +33,9 @@ function withPrimary(purpose: string): Rules {
   return { ...withCluster, following: rule, promoting: rule, demoted: rule, upgrading: rule };
 }
 
-const noRecovery = { refusal: 'and no recovery may make it accept writes' };
-const noFence = { refusal: 'so no fence holds it' };
-const noMembers = { refusal: 'so it has no Raft group whose members could be put into a state' };
+const noRecovery = { refusal: 'and a recovery must not make it accept writes' };
+const noFence = { refusal: 'so it is not fenced' };
+const noMembers = { refusal: 'so it has no Raft group whose members could be put into a Terraform state' };
 
 export const commandModes: Readonly<Record<Command, Rules>> = {
   // it starts the servers that `promote` and `follow` need, whatever its steps do afterwards
@@ -90,7 +90,7 @@ function wordsFor({ mode, site }: ModeReading): [state: string, advice: string] 
       `${status}, and only ${commandName('promote')} makes it accept writes`,
     ];
   if (mode === 'promoting') return ['being promoted', `if no promotion is running, run ${commandName('promote')}`];
-  if (site.fenced !== undefined) return ['fenced', afterFence];
+  if (site.fenced !== undefined) return ['fenced (a promoted cluster has told it to stop)', afterFence];
   if (mode === 'demoted') return [`demoted in favour of cluster ${site.demotion?.target ?? ''}`, afterDemotion];
   if (mode === 'upgrading')
     return [

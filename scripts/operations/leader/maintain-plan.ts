@@ -28,7 +28,7 @@ export function whyNeeded(view: ClusterView, node: NodeView): string | undefined
   if (standbyOf(view) !== undefined) return whyNeededInStandby(view, node);
   const voters = votersOf(view);
   if (voters.length === 1 && voters[0] === node.id) {
-    return `it is the only server that votes; have three (${wayToThree(view)}) to maintain one while writes go on; ${unchanged}`;
+    return `it is the only server that votes; you need three servers (${wayToThree(view)}) to maintain one while writes go on; ${unchanged}`;
   }
   if (primaryOf(view) === undefined) {
     return `no server accepts writes: ${whyNoPrimary(view)}; ${unchanged}`;
@@ -57,7 +57,8 @@ function notHealthy(troubles: string): string {
 }
 
 function tooFew(view: ClusterView, left: number, voters: number, needed: number, troubles: string): string {
-  const quorum = `without it ${left} of ${voters} voters would be left, and ${needed} must be, so writes would stop`;
-  if (troubles === '') return `${quorum}; have three servers (${wayToThree(view)}) to maintain one while writes go on`;
+  const quorum = `without it, ${left} of ${voters} voters would be left, but a majority needs ${needed}, so writes would stop`;
+  if (troubles === '')
+    return `${quorum}; you need three servers (${wayToThree(view)}) to maintain one while writes go on`;
   return `${quorum}: ${troubles}; bring the others back first`;
 }

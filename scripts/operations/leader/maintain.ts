@@ -270,7 +270,7 @@ class Maintenance {
       } catch (problem) {
         if (engine.machine !== undefined && problem instanceof UnreachableError) return notYet(problem.message);
         throw new UserError(
-          `${container} could not be started again: ${messageOf(problem)}; ${commandName('start')} then brings it back`,
+          `${container} could not be started again: ${messageOf(problem)}; once that is fixed, ${commandName('start')} brings it back`,
         );
       }
     };
@@ -286,7 +286,7 @@ class Maintenance {
 
   #forMachine(container: string, progress: (line: string) => void): WaitOptions {
     const clock = stoppableClock(this.live.clock, this.#cancellation.insist);
-    const afterwards = `once it does, ${commandName('start')} brings ${container} back`;
+    const afterwards = `when the machine is back, ${commandName('start')} brings ${container} back`;
     return { deadline: deadlines.machine, every: 1_000, fix: afterwards, clock, progress };
   }
 

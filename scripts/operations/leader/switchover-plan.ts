@@ -116,7 +116,9 @@ function obstacleOf(view: ClusterView, from: NodeView, node: NodeView): string |
 
 function otherChoice(view: ClusterView, from: NodeView): string {
   const ready = serversExcept(view, from).filter((node) => canTakeOver(view, from, node));
-  return ready.length === 0 ? 'no other server can, either' : `choose ${ready.map(({ name }) => name).join(' or ')}`;
+  return ready.length === 0
+    ? 'no other server can take over either'
+    : `choose ${ready.map(({ name }) => name).join(' or ')}`;
 }
 
 function canTakeOver(view: ClusterView, from: NodeView, node: NodeView): boolean {
@@ -144,7 +146,8 @@ function majorityObstacle(view: ClusterView, from: NodeView): string | undefined
   if (voters.length === 2 || others.length - down.length >= needed) return undefined;
   const problems = down.map((id) => problemOf(view, id) ?? `node ${id} does not answer`);
   return (
-    `without ${from.container} ${others.length - down.length} of ${voters.length} voters would answer, and ${needed} must: ` +
+    `a switchover stops ${from.container} briefly, ` +
+    `and then ${others.length - down.length} of ${voters.length} voters would answer, but a majority needs ${needed}: ` +
     problems.join('; ') +
     (down.some((id) => findNode(view, id)?.unreachable)
       ? "; a machine that is gone stops counting once it is deployed with state: 'lost'"

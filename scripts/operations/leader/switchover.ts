@@ -140,7 +140,7 @@ class Run {
       report.note(`${from.container} was elected again: leadership came back to it`);
     }
     throw new UserError(
-      `leadership came back to ${from.container} ${attempts} times, which goes on as the primary; ${fix}`,
+      `the switchover has failed: leadership came back to ${from.container} ${attempts} times, and that server goes on as the primary; ${fix}`,
     );
   }
 
@@ -148,12 +148,14 @@ class Run {
   async #checkpoint({ container, endpoint }: NodeView): Promise<void> {
     const { sql } = this.live;
     if (sql === undefined || endpoint === undefined) return;
-    this.report.note(`the other voters are no majority: writes will wait until ${container} has restarted`);
+    this.report.note(`the other voters are too few for a majority: writes will wait until ${container} has restarted`);
     try {
       await unlessAborted(this.end, sql.query(endpoint, 'checkpoint', { deadline: deadlines.checkpoint }));
     } catch (error) {
       if (error instanceof InterruptedError) throw error;
-      throw new UserError(`no checkpoint on ${container}: ${messageOf(error)}; nothing was changed; ${fix}`);
+      throw new UserError(
+        `the checkpoint on ${container}, which precedes the switchover, has failed: ${messageOf(error)}; nothing was changed; ${fix}`,
+      );
     }
   }
 
@@ -241,7 +243,9 @@ class Run {
       // the answer of a slow or full bystander is not waited for
       const writer = await Promise.any(writing).catch(() => undefined);
       if (writer !== undefined) return found(writer);
-      return ((await again) ?? 0) > former ? found(undefined) : notYet(`no server but ${from.container} does`);
+      return ((await again) ?? 0) > former
+        ? found(undefined)
+        : notYet(`no other server has taken over from ${from.container} yet`);
     };
     const { clock } = this.#stoppable;
     const waiting = { deadline: deadlines.writable, every: pollInterval, fix, clock, progress };
@@ -307,8 +311,9 @@ async function describeState(live: Live, { from }: SwitchoverPlan): Promise<stri
   const primary = primaryOf(view);
   if (primary?.id === from.id)
     return `${from.container} is still the primary; ${commandName('status')} tells whether it stays so`;
-  const rest = `what was begun goes on by itself, ${commandName('status')} shows how`;
-  if (primary === undefined) return `leadership is on its way, and no server accepts writes at this moment; ${rest}`;
+  const rest = `the servers continue the switchover by themselves, and ${commandName('status')} shows their progress`;
+  if (primary === undefined)
+    return `leadership is moving to another server, and no server accepts writes at this moment; ${rest}`;
   const problem = problemOf(view, from.id);
   const old = problem === undefined ? `${from.container} streams from it` : problem;
   return `${primary.container} is the primary now; ${old}${problem === undefined ? '' : `; ${rest}`}`;

@@ -29,7 +29,9 @@ export async function holdLock(
     return renewing(await takeLock(prefix, docker, holder), async () => takeLock(prefix, docker, holder));
   } catch (error) {
     if (!isLockUnusable(error)) throw error;
-    warn(`warning: other checkouts are not kept from cluster ${prefix}: ${error.message}`);
+    warn(
+      `warning: the lock of cluster ${prefix} could not be taken, so nothing stops another checkout from changing it at the same time: ${error.message}`,
+    );
     return { lost: new Promise(() => undefined), release: async () => Promise.resolve() };
   }
 }

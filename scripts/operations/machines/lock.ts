@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { commandName } from '../../../base/commands.mjs';
 import { ownerOf } from '../../../base/lock.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { Docker } from '../../access/docker.js';
@@ -44,7 +45,10 @@ export async function lockMachines(prefix: string, what: string, docker: Engines
     holdCluster(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error),
   );
   void lock.lost.then(() => {
-    console.error(`error: the lock on the machines of cluster ${prefix} is lost, so "${what}" stops`);
+    console.error(
+      `error: the lock on the machines of cluster ${prefix} is lost, so "${what}" stops: without the lock, ` +
+        `someone else could change the cluster at the same time. See ${commandName('status')}, then run this again`,
+    );
     process.kill(process.pid, 'SIGTERM');
   });
   return lock;
@@ -80,6 +84,8 @@ async function startKeeper(order: KeeperOrder): Promise<void> {
   keeper.on('error', (error) => keeper.stdout.destroy(error)).unref();
   const answer = await text(keeper.stdout);
   if (!answer.endsWith(keeperIsReady))
-    throw new UserError(answer || 'the keeper of the lock has ended early; deploy again');
+    throw new UserError(
+      answer || "the process that was to keep the cluster's lock for this deploy has ended early; deploy again",
+    );
   process.stderr.write(answer.slice(0, -keeperIsReady.length));
 }

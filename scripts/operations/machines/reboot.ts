@@ -38,7 +38,9 @@ async function obstaclesOn(engine: Engine): Promise<string[]> {
   const user = /^user=([\w.-]+)$/m.exec(right)?.[1] ?? '<user>';
   const rule = `give that user the line "${user} ALL=(root) NOPASSWD: /usr/sbin/reboot" in /etc/sudoers.d`;
   return [
-    ...(/^may$/m.test(right) ? [] : [`"${loginCommand(machine)}" may not reboot ${name} without a password; ${rule}`]),
+    ...(/^may$/m.test(right)
+      ? []
+      : [`"${loginCommand(machine)}" is not allowed to reboot ${name} without a password; ${rule}`]),
     ...(login.boot === '' ? [`${name} has no /proc/sys/kernel/random/boot_id, so a reboot cannot be detected`] : []),
     ...(login.isDockerDisabled ? [disabledDocker(machine)] : []),
   ];

@@ -143,7 +143,7 @@ function heldByOther(prefix: string, { engine, holder }: Held): UserError {
     return new LockHeldError(underWay(prefix, { pid: owner.pid, what }).message);
   return new LockHeldError(
     `"${what}" is under way on cluster ${prefix} (${user} on ${host}, process ${owner.pid}): nothing was changed; run this again when ` +
-      `that has ended. If its machine has died, the lock ends within ${silenceLimit} s`,
+      `that has ended. If the computer that runs it has died, the lock ends within ${silenceLimit} s`,
   );
 }
 
@@ -159,7 +159,7 @@ function withoutMajority(
   }
   const ids = failures.flatMap(({ engine }) => engine.machine?.id ?? []);
   const lines = [
-    `nothing was changed: the lock of cluster ${prefix} needs a majority of its machines`,
+    `nothing was changed: the lock of cluster ${prefix} needs a majority of its machines, and could not be taken on enough of them`,
     ...failures.map(({ problem }) => problem),
     // otherwise no machine is known to have a server that could go on
     ...(held > 0 ? [lostAdvice(machines, ids)] : []),

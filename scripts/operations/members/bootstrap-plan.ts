@@ -56,7 +56,7 @@ function planFormed(nodes: readonly AnsweredNode[]): BootstrapPlan {
   const empty = nodes.filter(({ state }) => state.data === 'none');
   if (empty.length === nodes.length) {
     return stop(
-      'the cluster existed, and now no server has any data: all volumes were lost. Nothing is initialised on a guess; ' +
+      'the cluster existed, and now no server has any data: all volumes were lost. No empty database is created in their place; ' +
         `restore the volumes from a backup and deploy again, or give the data up: ${commandName('destroy')}, then ${commandName('start')}`,
     );
   }
@@ -76,8 +76,8 @@ function planUnformed(nodes: readonly AnsweredNode[]): BootstrapPlan {
   const orphans = nodes.filter(({ state }) => state.data === 'present' && state.formation === 'none');
   if (orphans.length > 0) {
     return stop(
-      `${list(orphans)} has data of a cluster that is not known here and whose Raft state is lost; nothing is overwritten ` +
-        `on a guess: save the data and run ${commandName('destroy')}, or bring back the volume that belongs to it`,
+      `${list(orphans)} has data of a cluster that is not known here and whose Raft state is lost; that data is not ` +
+        `overwritten: save the data and run ${commandName('destroy')}, or bring back the volume that belongs to it`,
     );
   }
   const [first, ...others] = nodes;

@@ -76,7 +76,7 @@ export async function bootstrap(cluster: DeclaredCluster, tools: BootstrapTools)
   if (plan.kind === 'stop') throw new UserError(plan.reason);
   if (known === undefined && nodes.some(({ state }) => state.data === 'present'))
     throw new UserError(
-      'the servers have data and no secrets, and new ones are never made for existing data; ' +
+      "the servers have data, but the cluster's passwords and keys were not found, and new ones are never made for existing data; " +
         "put back this cluster's secrets.json, then deploy again",
     );
   let secrets = known ?? generateSecrets();

@@ -33,7 +33,8 @@ export async function withDepartureTools<T>(
   const { prefix } = cluster;
   const run = ownerOfRun();
   const expectRun = () => {
-    if (!isAlive(run)) throw new UserError('the deploy was ended: nothing more was begun; deploy again to go on');
+    if (!isAlive(run))
+      throw new UserError('the deploy was interrupted, so no further step was begun; deploy again to continue');
   };
   return withLive({ prefix }, async (live) => {
     const [report, pause] = [openReport(), openPauseNote(prefix)];

@@ -37,7 +37,7 @@ export async function reinit(
   if (missingDisk !== undefined) report.note(`warning: ${missingDisk}`);
   if (node.docker.status !== 'running')
     throw new UserError(`${container} does not run, so it cannot copy anything; ${commandName('start')} starts it`);
-  const fix = `the server goes on by itself; see ${commandName('status')} and ${commandName('logs')}`;
+  const fix = `the server continues the reinit by itself; see ${commandName('status')} and ${commandName('logs')}`;
   const risk = inPlace ? '; without another standby, the primary may hold the only copy until the clone ends' : '';
   await report.step(`${container} gives up its data${risk}`, async (progress) => {
     if (node.postgres.accepting && node.postgres.inRecovery) await spareStandby(live, node);
@@ -45,7 +45,9 @@ export async function reinit(
     const begun = async () => {
       const options = { deadline: deadlines.command };
       const { stdout, problem } = await runIn(docker, container, snippets.hasReinitBegun, options);
-      return stdout.includes('begun') ? found(true) : notYet(problem || 'it stops, or waits for a primary');
+      return stdout.includes('begun')
+        ? found(true)
+        : notYet(problem || 'the server is still stopping, or waits for a primary');
     };
     await waitUntil('the copy to begin', begun, { deadline: deadlines.begun, fix, clock, progress });
   });
@@ -76,7 +78,9 @@ async function request(container: string, { docker }: Live, inPlace: boolean): P
   const outcome = await runIn(docker, container, command, { deadline: deadlines.command });
   if (outcome.ok) return;
   if (inPlace && outcome.code === 'unsupported') {
-    throw new UserError(`${container} runs an image without --in-place; nothing was changed: make room on its disk`);
+    throw new UserError(
+      `${container} runs an older image, which does not support --in-place; nothing was changed: make room on its disk instead`,
+    );
   }
   const doubt = isUnanswered(outcome) ? `; ${commandName('status')} tells whether the copy has begun` : '';
   throw new UserError(`${container}: ${outcome.cause}${doubt}`);

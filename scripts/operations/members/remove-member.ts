@@ -23,7 +23,7 @@ import { switchover } from '../leader/switchover.js';
 
 /** The removal may have to wait while other servers are replaced, each under its own deadline. */
 const deadlines = { leaving: 300_000, call: 60_000, settled: 60_000, lock: 180_000, stopped: 20_000 };
-const fix = `it was not removed and keeps running; fix that (${commandName('status')} tells more), then deploy again`;
+const fix = `it was not removed and keeps running; fix the cause (${commandName('status')} tells more), then deploy again`;
 
 /** @throws UserError when the server is still a member, or its group has no majority */
 export async function removeMember(input: InputOf<'leave'>, tools: DepartureTools): Promise<void> {
@@ -67,7 +67,7 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
       }),
     );
     await report.step('the servers that remain are a majority and accept writes', async (progress) =>
-      waitUntil('them to accept writes without it', async () => settled(), {
+      waitUntil(`the remaining servers to accept writes without ${container}`, async () => settled(), {
         ...waiting,
         deadline: deadlines.settled,
         progress,
@@ -133,7 +133,9 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
     if (isMember(now, id, true)) return notYet('it is a member still');
     const primary = primaryOf(now);
     if (primary?.raft.available !== true) return notYet('no server accepts writes');
-    return primary.raft.synchronousInForce ? found(true) : notYet('the synchronous setting is not in force yet');
+    return primary.raft.synchronousInForce
+      ? found(true)
+      : notYet("the primary's list of standbys that must confirm commits is not in force yet");
   }
 }
 

@@ -40,7 +40,7 @@ const deadlines = {
   leaving: 300_000,
   replaced: 240_000,
 };
-const fix = `it was not replaced and keeps running; fix that (${commandName('status')} tells more), then deploy again`;
+const fix = `it was not replaced and keeps running; fix the cause (${commandName('status')} tells more), then deploy again`;
 
 const orderRemedy =
   'it was not replaced and keeps running: deploy all servers at once, without -target and with the default -parallelism';

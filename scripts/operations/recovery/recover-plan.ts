@@ -83,8 +83,8 @@ export function planRecovery(survey: Survey, given: Surveyed | undefined): Recov
   const whole = intactVoters({ voters, servers });
   if (whole.length >= majority(voters.length) && !waited) {
     return stop(
-      `${list(whole)} have their data and their Raft state, and are a majority of ${voters.length}: they elect a leader by ` +
-        `themselves; if they do not, ${commandName('logs')} tells why`,
+      `${list(whole)} have their data and their Raft state, and are a majority of the ${voters.length} voters: ` +
+        `they elect a leader by themselves; if they do not, ${commandName('logs')} tells why`,
     );
   }
   const newest = newestOf(servers);
@@ -143,7 +143,7 @@ function obstacleOf({ servers, machines = [], followed }: Survey): string | unde
   if (followed !== undefined) {
     return (
       `${followed} cannot be asked from here, but other servers follow it, so it may accept writes; nothing was changed. ` +
-      'Repair the way to its machine, or shut that down'
+      'Repair the connection from here to its machine, or shut that machine down'
     );
   }
   const unseen = unseenObstacle(servers, machines);
@@ -152,8 +152,9 @@ function obstacleOf({ servers, machines = [], followed }: Survey): string | unde
   const down = servers.filter(({ status }) => !['running', 'missing', 'unreachable'].includes(status));
   if (down.length > 0) {
     return (
-      `${list(down)} ${down.length === 1 ? 'is' : 'are'} down, and may be all that is missing, or have the newest data: start ` +
-      `${down.length === 1 ? 'it' : 'them'} first (${commandName('start')}); a container that cannot be started any more can be recreated around its ` +
+      `${list(down)} ${down.length === 1 ? 'is' : 'are'} down, and might complete a majority or have the newest data: start ` +
+      `${down.length === 1 ? 'it' : 'them'} first (${commandName('start')}); ` +
+      `if a container cannot be started any more, these commands recreate it and keep its ` +
       `data: ${down.map((server) => `${dockerFor(server)} rm ${server.container}`).join(' && ')} && ${commandName('start')}`
     );
   }
@@ -164,8 +165,8 @@ function obstacleOf({ servers, machines = [], followed }: Survey): string | unde
       return `${docker} volume rm ${volumes.join(' ')}`;
     });
     return (
-      `the container of ${list(bare)} is gone, its volume is not, and may have the newest data: ${commandName('start')} recreates the container; ` +
-      `if that data may go: ${removals.join(' && ')} (with protectData, remove the container that holds it first)`
+      `the container of ${list(bare)} is gone, but its volume still exists and might have the newest data: ${commandName('start')} recreates the container; ` +
+      `to delete that data for good instead, run: ${removals.join(' && ')} (with protectData, remove the container that holds it first)`
     );
   }
   const silent = servers.filter(({ status, found }) => status === 'running' && found === undefined);
@@ -191,7 +192,7 @@ function unseenObstacle(servers: readonly Surveyed[], machines: readonly Machine
     ({ id, status }) => status === 'unreachable' && !machines.some((one) => one.id === id),
   );
   if (unknown.length === 0) return undefined;
-  return `hosts has no machine for the member ${list(unknown)}; add its line again, with the state lost if it is gone for good`;
+  return `the setting hosts has no machine for the member ${list(unknown)}; add its line again, with state: 'lost' if the machine is gone for good`;
 }
 
 /** The running voters that have both their data and their Raft state. */
@@ -274,14 +275,15 @@ function choice(given: Surveyed | undefined, { newest, stuck, next, servers }: C
   if (given === undefined) {
     const whole = newest.some(isIncomplete) ? 'No server has complete data. ' : '';
     return (
-      `nothing was changed. ${whole}The newest data is that of ${names}; what only servers that are lost had is gone${rest}. ` +
+      `nothing was changed. ${whole}The newest data is that of ${names}; ` +
+      `a recovery loses any writes that only the lost servers had, even acknowledged ones${rest}. ` +
       `To recover from it: ${command}`
     );
   }
   if (isIncomplete(given) && !newest.some(isIncomplete)) {
-    return `the data of ${given.name} was rewound or cloned, and is not complete yet${rest}; ${names} has complete data: say ${command}`;
+    return `the data of ${given.name} was rewound or cloned, and is not complete yet${rest}; ${names} has complete data: run ${command}`;
   }
-  return `${given.name} does not have the newest data, ${names} has: recovering from ${given.name} would lose what was acknowledged${rest}; say ${command}`;
+  return `${given.name} does not have the newest data, but ${names} does: recovering from ${given.name} could lose acknowledged writes${rest}; run ${command}`;
 }
 
 /** The last known positions of incomplete standbys. That data is gone, and may have been acknowledged. */

@@ -86,7 +86,9 @@ class Run {
         const view = await this.#view();
         return primaryOf(view)?.id === chosen.id
           ? found(true)
-          : notYetIn(view, problemOf(view, chosen.id) ?? 'nothing is wrong', [chosen.id]);
+          : notYetIn(view, problemOf(view, chosen.id) ?? 'it reports no problem, but is not the primary yet', [
+              chosen.id,
+            ]);
       };
       await this.#wait(`${chosen.container} to accept writes`, serves, deadlines.serves, progress);
     });
@@ -139,7 +141,7 @@ class Run {
         const [problem] = ids.flatMap((id) => problemOf(view, id) ?? []);
         return problem === undefined ? found(view) : notYetIn(view, problem, ids);
       };
-      return this.#wait('all of them to stream', look, deadlines.healthy, progress);
+      return this.#wait('every added server to stream', look, deadlines.healthy, progress);
     });
   }
 

@@ -32,22 +32,26 @@ const deadline = 60_000;
 export async function settlePasswords(live: Live, primary: string, report: Report): Promise<void> {
   const { prefix, docker } = live;
   const rotate = commandName('rotate-password');
-  await attempt(report, `a credentials volume may have a password that does not work, until ${rotate}`, async () =>
-    updateCredentials(live, await awaitPrimary(live), report),
+  await attempt(
+    report,
+    `a credentials volume might have a password that does not work, until you run ${rotate}`,
+    async () => updateCredentials(live, await awaitPrimary(live), report),
   );
   await attempt(report, 'the archive may lack the passwords', async () => {
     // A server that got the backup settings before it was the primary would take its time. storePasswords() names a failure.
     await runIn(docker, primary, snippets.openArchive, { deadline });
     await storePasswords(prefix, docker, report);
   });
-  await attempt(report, `some servers may lack the records until ${commandName('start')}`, async () =>
-    spreadServerRecords(prefix, docker),
+  await attempt(
+    report,
+    `some servers might lack the records that the commands use, such as the deployed settings, until you run ${commandName('start')}`,
+    async () => spreadServerRecords(prefix, docker),
   );
 }
 
 /** Call it when the other servers have joined: each has kept its own rules. A failure is a warning. */
 export async function settleCertificates(live: Live, report: Report): Promise<void> {
-  const risk = `a server may accept other client certificates than the roles have, until ${commandName('start')}`;
+  const risk = `a server might accept other client certificates than the roles have, until you run ${commandName('start')}`;
   await attempt(report, risk, async () => acceptCertificates(live, report));
 }
 
@@ -106,7 +110,7 @@ async function updateCredentials(
       else if (
         (await readRolePasswords({ prefix, containers }, role, docker)).some((one) => !fitsVerifier(one, verifier))
       )
-        report.note(`warning: a credentials volume may not work: ${unknownRolePassword(role)}`);
+        report.note(`warning: the login in a credentials volume might not work: ${unknownRolePassword(role)}`);
     });
   }
 }

@@ -123,7 +123,8 @@ export class Source {
     const last = endOf([...primary.done, ...standbys.done], demotion);
     if (last === undefined)
       throw new UserError(
-        `no majority of cluster ${prefix} has stopped with all its data (${causesOf([...primary.failed, ...standbys.failed]) || 'servers have lost theirs'})`,
+        `the demotion of cluster ${prefix} is not finished: it needs a majority of the servers to stop with all their data, ` +
+          `and too few are known to have done so (${causesOf([...primary.failed, ...standbys.failed]) || 'servers have lost their data'})`,
       );
     const { container, ...end } = last;
     const { lsn } = end;
@@ -171,7 +172,8 @@ export class Source {
     const container = primaryOf(view)?.container ?? '';
     await putBeside(archive, demotionFile(archive, undefined), { container, docker }).catch((error: unknown) => {
       throw new UserError(
-        `cluster ${prefix} accepts writes, but its archive is still marked as demoted, which refuses a restore: ${messageOf(error)}; run this again`,
+        `cluster ${prefix} accepts writes, but its archive might still record the demotion, ` +
+          `and a restore would then be refused: ${messageOf(error)}; run this again`,
       );
     });
     return demotion !== undefined;
@@ -258,7 +260,9 @@ export class Source {
     const { prefix, docker } = this.live;
     const [archive, ...others] = (await askArchives({ prefix, docker })).used;
     if (archive !== undefined && others.every(({ name }) => name === archive.name)) return archive;
-    throw new UserError(`the servers of cluster ${prefix} do not write to one archive; deploy it with backup`);
+    throw new UserError(
+      `the servers of cluster ${prefix} do not write to one archive; deploy that cluster with the setting backup`,
+    );
   }
 }
 
@@ -269,7 +273,7 @@ function standbysOf(view: ClusterView): Server[] {
 
 function anotherPromotion(prefix: string, { target }: Demotion): UserError {
   return new UserError(
-    `cluster ${prefix} is demoted by another promotion, of cluster ${target}, which alone can finish or undo it. ` +
+    `cluster ${prefix} is demoted by another promotion, that of cluster ${target}, and only that cluster can finish or undo it. ` +
       `If that cluster is lost, deploy it again, and run ${commandName('promote')} for it`,
   );
 }

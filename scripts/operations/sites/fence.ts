@@ -46,13 +46,15 @@ export async function fenceSource(source: string, { backup }: HookCluster, { liv
     const file = new Map([[`${archive.name}.fenced`, fenceText(archive, prefix, randomBytes(16).toString('hex'))]]);
     await putBeside(archive, file, { container: primary.container, docker }, storeDeadline);
     report.note(
-      `The fence for cluster ${source} is in the store. A server stops within a minute if it backs up to archive ${archive.name}, ` +
+      `The fence for cluster ${source} is in the store: it is a note that tells that cluster's servers to stop. ` +
+        `A server stops within a minute if it backs up to archive ${archive.name}, ` +
         'reaches the store, and was deployed by 0.3.0 or later.',
     );
   } catch (error) {
     if (!isRefusal(error)) throw error;
     throw new UserError(
-      `cluster ${source} may not be fenced: ${error.message}; ${commandName('promote', '--force', '--fence')} tries again`,
+      `cluster ${source} might still accept writes, because the fence that tells it to stop is not confirmed to be in the backup store: ` +
+        `${error.message}; ${commandName('promote', '--force', '--fence')} tries again`,
     );
   }
 }
@@ -67,7 +69,7 @@ export async function fenceIfAsked(
   const { report } = tools;
   if (!fence) {
     report.note(
-      `To have cluster ${source} stop, now or when it returns: ${commandName('promote', '--force', '--fence')}`,
+      `To tell cluster ${source} to stop, now or when it returns, run: ${commandName('promote', '--force', '--fence')}`,
     );
     return;
   }
@@ -115,12 +117,16 @@ export async function unfence(live: Live, report: Report): Promise<string> {
   const causes = [...unknown, causesOf(failed)].filter(Boolean);
   if (causes.length > 0)
     throw new UserError(
-      `the fence is out of the store, and the other servers start, but these may keep their mark: ${causes.join('; ')}. Run this again when they answer`,
+      `the fence is out of the store, but some servers might still be fenced, and then stay stopped: ` +
+        `${causes.join('; ')}. The other servers start. Run this again when they answer`,
     );
   await report.step(`cluster ${prefix} accepts writes`, async (progress) =>
     settle(openWatch(live, clock), clock, progress),
   );
-  return `Cluster ${prefix} accepts writes, and is not fenced. A site that has taken over still accepts writes too: keep the clients to one of them.`;
+  return (
+    `Cluster ${prefix} accepts writes, and is not fenced. If another cluster has taken over, ` +
+    `it still accepts writes too: make sure that all clients write to only one of the two.`
+  );
 }
 
 async function withdrawFence(live: Live): Promise<void> {

@@ -54,14 +54,15 @@ export async function formGroup(formation: Formation, live: Live, report: Report
   const giver = founders.find(({ id }) => id === furthest?.id);
   if (furthest === undefined || giver === undefined || founders.length < majority(cluster.nodes.length))
     throw new UserError(
-      `the servers have not ended their recovery${plan.limit === undefined ? '' : ` at ${plan.limit}`}: ${causesOf(failed) || 'their WAL ends before that'}`,
+      `too few servers have finished replaying WAL${plan.limit === undefined ? '' : ` at ${plan.limit}`}: ${causesOf(failed) || 'their WAL ends before that'}`,
     );
   const donor = { ...furthest, founders: founderIds };
   const others = [...done, ...answering].filter(({ id }) => id !== donor.id && founderIds.includes(id));
   const isLevel = ({ id }: Server) => ends.some((end) => end.id === id && comparePositions(end, donor) === 0);
   for (const { container, id } of others.filter((one) => !isLevel(one)))
     report.note(
-      `warning: ${container} copies all data from ${giver.container}: ${failed.find((one) => one.id === id)?.error.message ?? 'its recovery has ended elsewhere'}`,
+      `warning: ${container} copies all data from ${giver.container}: ` +
+        `${failed.find((one) => one.id === id)?.error.message ?? 'its replay has ended at another position'}`,
     );
   const joining = [...others, ...done.filter(({ id }) => id === donor.id)];
   if (joining.length > 0) {
@@ -75,7 +76,9 @@ export async function formGroup(formation: Formation, live: Live, report: Report
     const joined = await onEach(joining, async (server) => join(server.container, [...group, wayOf(server)], docker));
     if (joined.failed.length > 0) report.note(`warning: ${causesOf(joined.failed)}`);
   }
-  const fix = `the first primary is ${founders[0]?.container ?? ''}, so that must run, or ${commandName('recover')} if it is lost for good; ${commandName('status')} tells what is missing`;
+  const fix =
+    `the first primary is ${founders[0]?.container ?? ''}, so that server must run; ` +
+    `if it is lost for good, run ${commandName('recover')}; ${commandName('status')} tells what is missing`;
   const { containers } = await answeringObjects(live.prefix, docker);
   const endpoints = containers.flatMap(({ postgres }) => postgres ?? []);
   const deadline = others.every(isLevel) ? deadlines.writable : deadlines.cloned;

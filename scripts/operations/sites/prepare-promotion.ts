@@ -95,7 +95,8 @@ export async function preparePlanned(target: Target, ask: AskSource): Promise<Pr
   } catch (error) {
     if (!isRefusal(error)) throw error;
     throw new UserError(
-      `${error.message}\nNeither cluster may accept writes now. ${commandName('promote')} goes on, and ${commandName('promote', '--undo')} returns to cluster ${following.source}`,
+      `${error.message}\nIt is possible that neither cluster accepts writes now. ${commandName('promote')} continues the promotion, ` +
+        `and ${commandName('promote', '--undo')} returns to cluster ${following.source}`,
     );
   }
   throw new UserError(
@@ -161,7 +162,8 @@ export async function prepareForced(target: Target, { time, allowPartial }: Forc
     const latest = Math.max(...held.map((one) => one.lastCommit.at));
     if (latest > Number(time) * 1000)
       throw new UserError(
-        `the data is past that time: it has the commits up to ${momentText(latest)}; ${commandName('restore')} of cluster ${following.source} reaches earlier ones`,
+        `this cluster has already replayed past that time: it has the commits up to ${momentText(latest)}; ` +
+          `for an earlier time, run ${commandName('restore')} for cluster ${following.source}`,
       );
     const drop = await runStep(container, ['promotion', 'find-drop', time], docker);
     return accepted(id, following, { kind: 'forced', time, lastCommit, ...(drop !== '' && { limit: drop }) });
@@ -194,7 +196,8 @@ async function findServing(
   const troubled = serving.find(({ value }) => value.problem !== undefined && !isTolerated(value));
   if (troubled === undefined) return serving;
   throw refusal(
-    `${troubled.container} may lack archived commits: ${troubled.value.problem ?? ''}. To go on without them: ${commandName('promote', '--force', '--allow-partial')}`,
+    `${troubled.container} may lack archived commits: ${troubled.value.problem ?? ''}. ` +
+      `To promote this cluster without those commits, run: ${commandName('promote', '--force', '--allow-partial')}`,
   );
 }
 

@@ -49,7 +49,9 @@ export async function reconcileSite(run: Run): Promise<void> {
   ]);
   const standby = { ...cluster, standbyOf };
   if (following.source !== standbyOf.cluster)
-    report.note(`warning: it follows cluster ${following.source} until ${commandName('follow', '--again')} has run`);
+    report.note(
+      `warning: this cluster still follows cluster ${following.source} until ${commandName('follow', '--again')} has run`,
+    );
   // a deploy may bring other keys of the store, or its new place
   const isDeclared = run.storedBy === undefined && following.source === standbyOf.cluster;
   const archive = isDeclared

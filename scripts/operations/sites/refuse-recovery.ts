@@ -27,7 +27,10 @@ export async function refusePassiveSite(live: Live): Promise<void> {
   if (demotion !== undefined) throw refusal(prefix, `demoted in favour of cluster ${demotion.target}`);
   // only the records have the marks of stopped servers. Of those that run, one is enough: it may be all that is left
   const [marked] = fenced === undefined ? (await findFenced(live)).fenced : [`cluster ${prefix}`];
-  if (marked !== undefined) throw new UserError(`nothing was changed: ${marked} is fenced; ${afterFence}`);
+  if (marked !== undefined)
+    throw new UserError(
+      `nothing was changed: ${marked} is fenced (a promoted cluster has told it to stop); ${afterFence}`,
+    );
 }
 
 /** Those that still follow could form a second group. */

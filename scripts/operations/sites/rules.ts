@@ -17,9 +17,12 @@ export function siteRefusal(
   if (promotion?.stage === 'accepted')
     return `the promotion of cluster ${prefix} is not finished; run ${commandName('promote')}`;
   if (following !== undefined && standbyOf === undefined)
-    return `cluster ${prefix} is a standby of cluster ${following.source}, and a deploy promotes none; keep standbyOf until ${commandName('promote')} has run`;
+    return (
+      `cluster ${prefix} is a standby of cluster ${following.source}, ` +
+      `and a deploy never promotes a cluster; keep standbyOf until ${commandName('promote')} has run`
+    );
   if (fenced !== undefined && (standbyOf === undefined || fenced.some((id) => !nodes.some((node) => node.id === id))))
-    return `cluster ${prefix} is fenced, and its servers stay until it follows; ${afterFence}`;
+    return `cluster ${prefix} is fenced (a promoted cluster has told it to stop), so a deploy must have standbyOf and must keep all its servers; ${afterFence}`;
   if (demotion === undefined) return undefined;
   // the only copy of the last commits may be on a server that would go
   const losesVoters = demotion.voters.some((id) => !nodes.some((node) => node.id === id));
@@ -45,7 +48,7 @@ export async function pendingSource(cluster: HookCluster, site: Site, docker: Do
   if (standbyOf === undefined || isPassive(site) || (await findData(cluster, docker)) !== undefined) return undefined;
   if (requestedRestore(cluster) !== undefined)
     throw new UserError(
-      `a restore of cluster ${prefix} is requested, and so is standbyOf; remove that, or the restore`,
+      `a restore of cluster ${prefix} is requested, but standbyOf is set too; remove either standbyOf or the request to restore`,
     );
   // imported lazily: it brings the libraries that read times
   const { expectNoLaterArchive, findSourceArchive } = await import('./source-archive.js');

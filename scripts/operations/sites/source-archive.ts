@@ -96,7 +96,8 @@ export async function expectNoLaterArchive(
   const later = archives.find(({ name }) => name.slice(prefix.length) > begun);
   if (later !== undefined)
     throw new UserError(
-      `cluster ${prefix} has taken over from ${standbyOf.cluster}, and only its own archive ${later.name} has the commits since; restore that in place of standbyOf`,
+      `cluster ${prefix} has taken over from ${standbyOf.cluster}, ` +
+        `and only its own archive ${later.name} has the commits since then; remove standbyOf, and restore that archive instead`,
     );
 }
 

@@ -29,7 +29,9 @@ export function decide(servers: readonly DataVersion[]): Decision {
   const silent = servers.filter(({ problem }) => problem !== undefined);
   if (silent.length > 0) {
     const causes = silent.map(({ volume, problem = '' }) => `${volume}: ${problem}`).join('; ');
-    return stop(`it may be committed in a volume that cannot be read (${causes}); fix that, then deploy again`);
+    return stop(
+      `a volume that cannot be read might already have data of PostgreSQL ${newestVersion} (${causes}); fix that, then deploy again`,
+    );
   }
   // no transaction of the new version is acknowledged without a standby
   if (standbys.every(isOld)) return { kind: 'undo', servers: ready };
@@ -48,5 +50,8 @@ function mixedText(committed: readonly DataVersion[], returned: readonly DataVer
 }
 
 function stop(cause: string): Decision {
-  return { kind: 'stop', reason: `an interrupted upgrade of PostgreSQL cannot be decided: ${cause}` };
+  return {
+    kind: 'stop',
+    reason: `an interrupted upgrade of PostgreSQL can be neither finished nor undone safely: ${cause}`,
+  };
 }

@@ -29,7 +29,7 @@ export function libraryRefusals(before: string, after: string): string[] {
     next >= old - minorsApart
       ? []
       : [
-          `PostgreSQL ${newestVersion}.${next} is older than ${oldestVersion}.${old}, so it lacks security fixes and may not ` +
+          `PostgreSQL ${newestVersion}.${next} is older than ${oldestVersion}.${old}, so it lacks security fixes and might not ` +
             `read the schema; set postgresRelease to ${newestVersion}.${old - minorsApart} or newer`,
         ];
   for (const [name, pattern] of Object.entries({ glibc: 'libc6 (\\d+\\.\\d+)', ICU: 'libicu(\\d+) ' })) {

@@ -77,7 +77,7 @@ export const refusals: Step = {
   async take(team) {
     const starts = await team.starts();
     await team.propose({ logicalReplication: false }, async () => {
-      expect((await team.type(1, ['deploy'])).output).toMatch(/audit[^]*would refuse it/);
+      expect((await team.type(1, ['deploy'])).output).toMatch(/audit[^]*would refuse this deploy/);
       // plain Terraform has no review, so the hooks must refuse
       const { status, output } = await team.sites.app.deploy();
       expect(output).toMatch(/no server was changed[^]*audit/);

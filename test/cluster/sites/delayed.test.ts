@@ -73,7 +73,10 @@ it('is promoted to just before a database and a table were dropped, and has both
   expect(await sites.ask(sites.server('west', 'primary'), "select to_regclass('orders')")).toBe('');
 
   const tooEarly = await sites.command('west', 'promote', '--force', '--to', '1 hour ago');
-  expect([tooEarly.status, tooEarly.output]).toEqual([1, expect.stringContaining('the data is past that time')]);
+  expect([tooEarly.status, tooEarly.output]).toEqual([
+    1,
+    expect.stringContaining('has already replayed past that time'),
+  ]);
   // the copy does not declare the limit that the prepared transaction needs
   const { output } = await sites.command('west', 'promote', '--force', '--to', moment);
   expect(output).toContain('warning: its source has max_connections = 120');

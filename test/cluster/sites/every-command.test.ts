@@ -20,7 +20,7 @@ interface Row {
 
 const both = (outcome: Outcome, ...args: string[]): Row => ({ args, following: outcome, demoted: outcome });
 const healthy =
-  /Ready to take over: yes[^]*=== Storage ===[^]*Version: \d[^]*Cluster is healthy: a standby of cluster \S+, which accepts no writes\s*$/;
+  /Ready to take over: yes[^]*=== Storage ===[^]*Version: \d[^]*Cluster is healthy: a standby of cluster \S+; it accepts no writes\s*$/;
 
 const rows: Record<Name, Row> = {
   status: { following: [0, healthy], demoted: [1, /Cluster is not healthy: it accepts no writes\n- it is demoted/] },

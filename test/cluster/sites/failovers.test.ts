@@ -108,7 +108,7 @@ it('is rolled and grown by a deploy, which writes nothing to the store, and refu
   const refused = await sites.deploy('west', props);
   expect([refused.status, refused.output.replaceAll(/\s+/g, ' ')]).toEqual([
     1,
-    expect.stringContaining('a deploy promotes none'),
+    expect.stringContaining('a deploy never promotes a cluster'),
   ]);
   await sites.mustDeploy('west', { ...sites.standby('west'), ...props });
 });

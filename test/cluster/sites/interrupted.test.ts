@@ -115,7 +115,7 @@ it('nor does restoreFrom after all its volumes are lost, and standbyOf brings it
   const refused = await sites.deploy('east', { restoreFrom: { to: 'latest' } });
   expect([refused.status, refused.output.replaceAll(/\s+/g, ' ')]).toEqual([
     1,
-    expect.stringContaining('no restore makes it writable'),
+    expect.stringContaining('a restore must not make it accept writes'),
   ]);
   expect(await writable('east')).toEqual([]);
   await sites.mustDeploy('east', { ...sites.standby('east'), beginEmpty: 'its volumes are lost' });

@@ -191,7 +191,7 @@ it('takes over although its replay waits for a reader, and its poolers serve', a
   const demoted = await sites.command('east', 'status');
   expect([demoted.status, demoted.output]).toEqual([
     1,
-    expect.stringMatching(/deploy this one with standbyOf.* follow/),
+    expect.stringMatching(/deploy the demoted cluster with standbyOf.* follow/),
   ]);
   await sites.mustDeploy('east', { ...east, ...sites.standby('east') });
   expect(await sites.must('east', 'follow')).toContain(healthy);

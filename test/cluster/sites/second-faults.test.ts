@@ -78,7 +78,7 @@ it('is finished by recover when the first server of the new group is lost', asyn
   await sites.killAfter('promotion join', 'east', 'promote');
   await lose(first);
   const stuck = await sites.command('east', 'promote');
-  expect([stuck.status, stuck.stderr]).toEqual([1, expect.stringContaining('recover if it is lost for good')]);
+  expect([stuck.status, stuck.stderr]).toEqual([1, expect.stringMatching(/if it is lost for good, run [^;]* recover/)]);
   await sites.must('east', 'recover', 'replica1');
   expect((await sites.command('east', 'promote')).stderr).toContain(`is promoted, but ${first} does not run`);
   await sites.mustDeploy('east', sites.standby('east'));

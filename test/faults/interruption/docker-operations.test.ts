@@ -87,7 +87,7 @@ describe('Docker that goes away while a cluster runs:', () => {
       expect(broken.output).not.toMatch(stackTrace);
     }
     expect(broken.took, broken.output).toBeLessThan(patience);
-    const left = /could not be started again: [^]*npm start then brings it back/.test(broken.output);
+    const left = /could not be started again: [^]*once that is fixed, npm start brings it back/.test(broken.output);
     if (command !== 'npm run maintain') expect(left, broken.output).toBe(false);
     await expectHealthAfter(left);
     const again = await runAtTerminal(project, command);

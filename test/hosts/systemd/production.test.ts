@@ -288,7 +288,7 @@ describe('a disk for the data', () => {
     expect([...new Set(deployed.match(/machine \d \S+ has Docker's data on the mount [\w/]+/g))]).toEqual([warning]);
     machine.loseDisk();
     await Machine.reboot([machine]);
-    await expectMissingDiskNamed(machine, 'Docker writes to the disk beneath');
+    await expectMissingDiskNamed(machine, 'Docker writes to the underlying file system instead');
     await machine.connectDisk();
     await machine.run('systemctl stop docker.socket docker; mount /dev/sdb /var/lib/docker; systemctl start docker');
     await reader.type(printed('data-disk', 'A new machine').replace(machines[0].address, machine.address));

@@ -95,7 +95,9 @@ describe('a record', () => {
   it('of another form is refused without being shown', async () => {
     await write('secret');
     const records = await readServerRecords(prefix, servers.docker);
-    expect(() => records.get({ name: 'note', schema: z.int() })).toThrow(/^(?!.*secret).*is not of this version/);
+    expect(() => records.get({ name: 'note', schema: z.int() })).toThrow(
+      /^(?!.*secret).*has a format that this version of pgraft-cluster cannot read/,
+    );
   });
 
   it('stays as it was when its input is cut off', async () => {

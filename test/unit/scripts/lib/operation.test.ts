@@ -70,7 +70,7 @@ describe('refuseDuringDeploy', () => {
     lock();
     expect(() => {
       refuseDuringDeploy('pgraft', directory, terraform);
-    }).toThrow(/^Terraform changes cluster pgraft \(process 4711\): nothing was changed; .*\.lock\.info\)$/);
+    }).toThrow(/^Terraform is changing cluster pgraft \(process 4711\): nothing was changed; .*\.lock\.info\)$/);
   });
 
   it.each([

@@ -117,7 +117,11 @@ describe('the status', () => {
 
   it.each<[Setup, ClusterView, RegExp]>([
     [heldBack, withSilentMachine(healthy, 2), /mounted at \/var\/lib\/docker, so Docker does not start/],
-    [startedWithout, withoutServer, /mounted at \/var\/lib\/docker, so Docker writes to the disk beneath/],
+    [
+      startedWithout,
+      withoutServer,
+      /mounted at \/var\/lib\/docker, so Docker writes to the underlying file system instead/,
+    ],
     [
       { fstab: line('/data'), requires: 'data.mount', isDockerDown: true },
       withSilentMachine(healthy, 2),

@@ -88,27 +88,27 @@ describe('failover is not safe', () => {
     [
       'when the next loss takes the majority',
       withStream(stopped(healthyView(3), 3), 'replica2', undefined),
-      `without pgraft-primary 1 of 3 voters would be ready, and 2 must be; ${recoverFromDisaster}`,
+      `if pgraft-primary failed, 1 of 3 voters would be ready, but a majority needs 2; ${recoverFromDisaster}`,
     ],
     [
       'while a standby that would have to confirm the next commits does not stream',
       withStream(healthyView(3), 'replica2', undefined),
-      'without pgraft-primary 1 of 3 voters would be ready, and 2 must be; pgraft-replica2: does not stream from pgraft-primary',
+      'if pgraft-primary failed, 1 of 3 voters would be ready, but a majority needs 2; pgraft-replica2: does not stream from pgraft-primary',
     ],
     [
       'while a standby makes its data anew',
       withRaft(healthyView(3), 3, { role: 'rejoining', message: 'its data has left the history: it has to be cloned' }),
-      'without pgraft-primary 1 of 3 voters would be ready, and 2 must be; pgraft-replica2: its data has left the history: it has to be cloned',
+      'if pgraft-primary failed, 1 of 3 voters would be ready, but a majority needs 2; pgraft-replica2: its data has left the history: it has to be cloned',
     ],
     [
       'while it is paused',
       withRaft(healthyView(3), 1, { failoverEnabled: false }),
-      `failover is paused (failover_enabled is false): only the last primary is promoted; npm run psql -- -- -c "select pgraft_set_config('failover_enabled', 'true')" ends that`,
+      `failover is paused (failover_enabled is false): if the primary fails, no other server takes over; npm run psql -- -- -c "select pgraft_set_config('failover_enabled', 'true')" ends the pause`,
     ],
     [
       'while the synchronous setting is not in force',
       withRaft(healthyView(3), 1, { synchronousInForce: false }),
-      'pgraft-primary: the synchronous setting is not in force yet; it usually takes a moment; if it lasts, see npm run logs',
+      'pgraft-primary: its list of standbys that must confirm commits is not in force yet; it usually takes a moment; if it lasts, see npm run logs',
     ],
     [
       'while something keeps the primary from its role',
@@ -118,17 +118,17 @@ describe('failover is not safe', () => {
     [
       'when too few standbys confirm',
       withStream(withStream(healthyView(3), 'replica1', undefined), 'replica2', { incomplete: true }),
-      '0 of 1 standbys that must confirm each commit stream, so commits wait; pgraft-replica1: does not stream from pgraft-primary; pgraft-replica2: its new data is being completed: it confirms no commit until then',
+      'commits wait, because too few standbys are streaming to confirm them (0 of the 1 needed); pgraft-replica1: does not stream from pgraft-primary; pgraft-replica2: its new data is being completed: it confirms no commit until then',
     ],
     [
       'when the streams are those of servers that nobody waits for',
       withStream(withStream(healthyView(3), 'replica1', { syncState: 'async' }), 'replica2', { state: 'catchup' }),
-      '0 of 1 standbys that must confirm each commit stream, so commits wait; pgraft-replica1: streams, but is not named in the synchronous setting (sync_state async); pgraft-replica2: its stream from pgraft-primary is in state catchup',
+      'commits wait, because too few standbys are streaming to confirm them (0 of the 1 needed); pgraft-replica1: streams, but the primary does not count it among the standbys that confirm commits (sync_state async); pgraft-replica2: its stream from pgraft-primary is in state catchup',
     ],
     [
       'without a majority',
       leaderless(stopped(healthyView(3), 1, 3), 2),
-      `1 of 3 voters answers and 2 must, so writes wait; pgraft-primary: the container is exited; docker start pgraft-primary brings it back; ${recoverFromDisaster}`,
+      `1 of 3 voters answers, but a majority needs 2, so writes wait; pgraft-primary: the container is exited; docker start pgraft-primary brings it back; ${recoverFromDisaster}`,
     ],
     [
       'while an election is under way',
@@ -148,8 +148,8 @@ describe('failover is not safe', () => {
   it('for several reasons at once, each of which is told', () => {
     const view = withRaft(stopped(healthyView(3), 3), 1, { failoverEnabled: false });
     expect(failoverSafety(view).reasons).toEqual([
-      `without pgraft-primary 1 of 3 voters would be ready, and 2 must be; ${recoverFromDisaster}`,
-      `failover is paused (failover_enabled is false): only the last primary is promoted; npm run psql -- -- -c "select pgraft_set_config('failover_enabled', 'true')" ends that`,
+      `if pgraft-primary failed, 1 of 3 voters would be ready, but a majority needs 2; ${recoverFromDisaster}`,
+      `failover is paused (failover_enabled is false): if the primary fails, no other server takes over; npm run psql -- -- -c "select pgraft_set_config('failover_enabled', 'true')" ends the pause`,
     ]);
   });
 });

@@ -27,7 +27,7 @@ const leaderless = (view: ClusterView): ClusterView =>
 describe('the status of a server that has lost its Raft state', () => {
   it('says that the leader adds it anew', () => {
     expect(problemsOf(losing(healthyView(3), 2))).toEqual([
-      'pgraft-replica1: lost its Raft state (waits to be added again: the Raft log is lost); is being added again by pgraft-primary',
+      'pgraft-replica1: lost its Raft state (waits to be added again: the Raft log is lost); it is being added again by pgraft-primary',
     ]);
   });
 
@@ -35,8 +35,8 @@ describe('the status of a server that has lost its Raft state', () => {
     const view = losing(healthyView(3), 2);
     const members = view.members.filter(({ id }) => id !== 2);
     expect(problemsOf({ ...view, members })).toEqual([
-      'pgraft-replica1: lost its Raft state (waits to be added again: the Raft log is lost); pgraft-primary knows it no more, and ' +
-        'npm run recover -- primary (or pgraft_add_node()) adds it',
+      'pgraft-replica1: lost its Raft state (waits to be added again: the Raft log is lost); the leader pgraft-primary no longer has it as a member; run ' +
+        'npm run recover -- primary (or pgraft_add_node()) to add it',
     ]);
   });
 

@@ -71,7 +71,7 @@ describe('the status of machines', () => {
   it('is healthy once a lost machine is no member any more', () => {
     const view = viewOn({ ...three, 4: 'lost' });
     expect(problemsOf(view)).toEqual([]);
-    expect(statusPage(view)).toContain('Machine 4 : root@192.0.2.4, lost, and no member any more');
+    expect(statusPage(view)).toContain('Machine 4 : root@192.0.2.4, lost, and its server is no longer a member');
   });
 
   it('names the machine in a docker command', () => {

@@ -62,7 +62,7 @@ describe('the status of a preferred primary', () => {
     [{ state: 'rests' }, 'leads after a manual switchover, until npm start or a deploy that changes the cluster'],
     [
       { state: 'lacks_slots' },
-      'leads until pgraft-replica2 has a copy of every logical slot, which one without failover never gets',
+      'leads until pgraft-replica2 has a copy of every logical slot, but a slot that was made without failover is never copied',
     ],
     [
       { state: 'waits', seconds: 100, returns: 1 },

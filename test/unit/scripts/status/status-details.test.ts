@@ -185,7 +185,7 @@ describe('another password of the superuser', () => {
     const refusing = withNode(view, 1, { postgres: await ask(5432) });
     expect(remarksOf(refusing)).toEqual([
       expect.stringMatching(
-        /^the password of role postgres was changed, or a restore did not find it: .*To keep it.*docker exec pgraft-primary pgraft-node secret/,
+        /^the password of role postgres was changed, or a restore did not find it, .*To keep the present password.*docker exec pgraft-primary pgraft-node secret/,
       ),
     ]);
   });

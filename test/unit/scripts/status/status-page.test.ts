@@ -170,7 +170,7 @@ describe('problemsOf', () => {
     [
       'a stream that is not counted',
       { streams: [{ name: 'replica1', state: 'streaming', syncState: 'async', flushLagBytes: 0, replayLagBytes: 0 }] },
-      'pgraft-replica1: streams, but is not named in the synchronous setting (sync_state async)',
+      'pgraft-replica1: streams, but the primary does not count it among the standbys that confirm commits (sync_state async)',
     ],
     [
       'a stream that catches up',
@@ -194,7 +194,7 @@ describe('problemsOf', () => {
     if (one === undefined || two === undefined || three === undefined) throw new Error('the healthy view has members');
     expect(problemsOf({ ...view, members: [one, two] })).toEqual(['pgraft-replica2: not a member of the Raft group']);
     expect(problemsOf({ ...view, members: [one, two, { ...three, voter: false }] })).toEqual([
-      'pgraft-replica2: a spare: it does not vote',
+      'pgraft-replica2: it is a spare, which is a member that does not vote yet',
     ]);
   });
 
@@ -203,7 +203,7 @@ describe('problemsOf', () => {
     const [first] = view.nodes;
     if (first === undefined) throw new Error('the healthy view has servers');
     expect(problemsOf(withNode(view, 2, { postgres: first.postgres }))).toContain(
-      'pgraft-primary and pgraft-replica1 are all out of recovery: only the leader should be',
+      'pgraft-primary and pgraft-replica1 each run as a primary (not in recovery), but only the leader should',
     );
   });
 
@@ -212,7 +212,7 @@ describe('problemsOf', () => {
     const [first] = view.nodes;
     if (first?.raft.available !== true) throw new Error('the healthy view has servers');
     expect(problemsOf(withNode(view, 1, { raft: { ...first.raft, synchronousInForce: false } }))).toEqual([
-      'pgraft-primary: the synchronous setting is not in force yet',
+      'pgraft-primary: its list of standbys that must confirm commits is not in force yet',
     ]);
   });
 });

@@ -136,7 +136,7 @@ describe('adopting a cluster with hosts', () => {
     const on = (node: number, machine: number) =>
       container(node, { machine, postgres: { host: `192.0.2.${machine}`, port: 5432 } });
     expect(mismatchWithHosts(threeMachines, [on(1, 1), on(2, 2)], [1, 2, 3])).toBeUndefined();
-    expect(mismatchWithHosts(threeMachines, [on(1, 1)], [1, 4])).toContain('hosts has no machine 4');
+    expect(mismatchWithHosts(threeMachines, [on(1, 1)], [1, 4])).toContain('machine 4 is missing from hosts');
     expect(mismatchWithHosts(threeMachines, [on(1, 2), on(2, 1)], [1, 2])).toBe(
       'server 1 is on machine 2, at 192.0.2.2',
     );

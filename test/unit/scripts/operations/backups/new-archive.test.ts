@@ -109,7 +109,7 @@ it('a new archive has the former passwords and the CA before its first backup', 
 it('new S3 keys seal the archive that was begun with revoked ones', async () => {
   const before = inUse();
   putBeside.mockRejectedValueOnce(new UserError('the store refuses access'));
-  await expect(beginNewArchive(live(), silentReport())).rejects.toThrow('may not be sealed');
+  await expect(beginNewArchive(live(), silentReport())).rejects.toThrow('might not be sealed');
   expect(inUse()).toBe(before);
   checkOutLater();
   vi.stubEnv('PGRAFT_S3_SECRET', 'second');

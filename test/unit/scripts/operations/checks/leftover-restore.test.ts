@@ -154,6 +154,8 @@ describe('the review from the state alone', () => {
 
   it('does not take one that an earlier deploy has given up', async () => {
     const { dangers } = await withoutData().review({ had: true }, stateOnly, { ...active, 4: 'lost' });
-    expect(dangers).toEqual([expect.stringContaining('mark its dead machines lost, or deploy with --allow-dangerous')]);
+    expect(dangers).toEqual([
+      expect.stringContaining("set state: 'lost' for its dead machines in hosts, or deploy with --allow-dangerous"),
+    ]);
   });
 });

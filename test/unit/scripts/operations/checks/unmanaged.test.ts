@@ -496,7 +496,7 @@ describe('reviewUnmanaged', () => {
     };
     const resources = new Map([...plan.resources, [address, created]]);
     const { refusals } = await reviewUnmanaged(local, { ...plan, resources }, said);
-    expect(refusals).toEqual([expect.stringMatching(/nothing proves .* adopt/)]);
+    expect(refusals).toEqual([expect.stringMatching(/not known whether this stack has created that.* adopt/)]);
   });
 
   it('adds nothing to a whole state, or to what Guard says', async () => {

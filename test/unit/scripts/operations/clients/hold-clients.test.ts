@@ -152,14 +152,16 @@ describe('a planned change of the primary', () => {
     await once.change();
     expect(once.done).toEqual(['hold 15', 'release', 'hold 15', 'change', 'release']);
     const twice = clusterWith({ holds: ['busy', 'busy'] });
-    await expect(twice.change()).rejects.toThrow(/^clients were held in vain: .*--force; nothing was changed$/);
+    await expect(twice.change()).rejects.toThrow(
+      /^the poolers could not pause all their clients: .*--force; nothing was changed$/,
+    );
     expect(twice.done).toEqual(['hold 15', 'release', 'hold 15', 'release', 'release']);
   });
 
   it('releases the clients of a failed hold before it asks who was in the way', async () => {
     const began = (now: number) => ({ 7: now < 10 ? undefined : 5, 8: now < 10 ? undefined : now });
     const { readWhileHeld, change } = clusterWith({ began, holds: ['busy', 'busy'] });
-    await expect(change()).rejects.toThrow('in vain: process 7; end it');
+    await expect(change()).rejects.toThrow('their clients: process 7; end that transaction');
     expect(readWhileHeld).not.toContain(true);
   });
 

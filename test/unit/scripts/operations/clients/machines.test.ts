@@ -147,7 +147,7 @@ describe('a planned change', () => {
       container === 'pgraft-rw-2' && command === 'hold' ? 'busy\n' : 'drained\n',
     );
     const change = withClientsHeld(live, options, async () => Promise.resolve(done.push('change')));
-    await expect(change).rejects.toThrow('clients were held in vain');
+    await expect(change).rejects.toThrow('the poolers could not pause all their clients');
     expect(done).not.toContain('change');
     expect(done.slice(-3)).toEqual(['pgraft-rw-1 release', 'pgraft-rw-2 release', 'pgraft-rw-3 release']);
   });

@@ -153,7 +153,7 @@ it('promote warns of a volume whose role has a password that is not known', asyn
   logins.set(west, [{ role: 'web', verifier: verifierOf('by hand') }]);
   await deploy(west);
   await promote();
-  expect(world.notes).toContainEqual(expect.stringContaining('may not work: the password of role web is not known'));
+  expect(world.notes).toContainEqual(expect.stringContaining('might not work: the password of role web is not known'));
 });
 
 it('a password that is not known is no warning if the volume has it, or the role has no volume', async () => {

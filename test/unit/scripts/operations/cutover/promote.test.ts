@@ -114,7 +114,7 @@ describe('a planned promotion is refused while the source serves', () => {
       ({ east }) => {
         east.store(siteRecord, { demotion });
       },
-      /another promotion, of cluster north/,
+      /another promotion, that of cluster north/,
     ],
     [
       'the source is a standby itself',
@@ -146,7 +146,7 @@ describe('a planned promotion is refused while the source serves', () => {
 
   it('if the cluster follows none', async () => {
     const { world, east, promote } = twoSites();
-    await expect(promote({ force: true }, east)).rejects.toThrow('cluster east is no standby cluster');
+    await expect(promote({ force: true }, east)).rejects.toThrow('cluster east is not a standby cluster');
     expect(world.changes).toEqual([]);
   });
 });
@@ -157,7 +157,7 @@ describe('a planned promotion is not accepted', () => {
       'only a minority of the source has stopped',
       /east . record site/,
       ({ world }) => world.fail(/east [12] demotion stop/),
-      'no majority of cluster east has stopped',
+      'the demotion of cluster east is not finished: it needs a majority',
     ],
     ['the last WAL is not archived', /demotion stop/, ({ world }) => world.fail(/demotion archive/), 'no space left'],
     [
@@ -250,7 +250,7 @@ describe('an accepted promotion forms no group', () => {
   it('of a minority', async () => {
     const { world, west, promote } = twoSites();
     world.before(/promotion end/, () => [2, 3].map((id) => (west.server(id).condition = 'silent')));
-    await expect(promote()).rejects.toThrow('have not ended their recovery');
+    await expect(promote()).rejects.toThrow('too few servers have finished replaying WAL');
     expect(world.changesLike(/promotion (seed|join)/)).toEqual([]);
   });
 
@@ -364,7 +364,9 @@ describe('a forced promotion', () => {
     const time = String(lastCommit + 60);
     await world.interrupt(/promotion end/, async () => promote({ force, time }));
     expect(world.changesLike(/follow set/)).toEqual([]);
-    await expect(promote({ force, time: String(lastCommit + 61) })).rejects.toThrow('cannot get another time');
+    await expect(promote({ force, time: String(lastCommit + 61) })).rejects.toThrow(
+      'its target time cannot be changed',
+    );
     world.archive(archive).end = east.acknowledged;
     await promote();
     expect(world.changesLike(/west 1 promotion end/)).toEqual([`west 1 promotion end - ${time} whole`]);
@@ -373,7 +375,9 @@ describe('a forced promotion', () => {
 
   it('to a time that the data has passed is refused, and the replay goes on', async () => {
     const { world, west, promote } = twoSites();
-    await expect(promote({ force, time: String(lastCommit - 1) })).rejects.toThrow('the data is past that time');
+    await expect(promote({ force, time: String(lastCommit - 1) })).rejects.toThrow(
+      'has already replayed past that time',
+    );
     expect(world.changesLike(grave)).toEqual([]);
     expect(west.servers.map(({ follower }) => follower?.isPaused)).toEqual([false, false, false]);
   });

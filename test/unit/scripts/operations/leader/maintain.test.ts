@@ -36,12 +36,12 @@ describe('whyNeeded', () => {
   });
 
   const refusals: [string, ClusterView, number, RegExp][] = [
-    ['the only server', healthyView(1), 1, /^it is the only server that votes; have three/],
+    ['the only server', healthyView(1), 1, /^it is the only server that votes; you need three/],
     [
       'one of two',
       healthyView(2),
       2,
-      /^without it 1 of 2 voters would be left, and 2 must be, so writes would stop; have three servers/,
+      /^without it, 1 of 2 voters would be left, but a majority needs 2, so writes would stop; you need three servers/,
     ],
     [
       'the last healthy one',
@@ -53,13 +53,13 @@ describe('whyNeeded', () => {
       'needed for a majority',
       stopped(healthy, 3),
       2,
-      /^without it 1 of 3 voters would be left, and 2 must be, so writes would stop: pgraft-replica2: the container is exited/,
+      /^without it, 1 of 3 voters would be left, but a majority needs 2, so writes would stop: pgraft-replica2: the container is exited/,
     ],
     [
       'needed while another does not stream',
       withoutStream(healthy, 'replica2'),
       2,
-      /^without it 1 of 3 voters would be left.*: pgraft-replica2: does not stream from pgraft-primary/,
+      /^without it, 1 of 3 voters would be left.*: pgraft-replica2: does not stream from pgraft-primary/,
     ],
     [
       'in a cluster of five with one down',
@@ -151,7 +151,7 @@ describe('maintain', () => {
   it('says that the command failed and that the server did not come back', async () => {
     const { opened, done } = live({ startFails: true });
     await expect(maintain(opened, { node: '2', command: ['x'], run: runs(done, 7), report })).rejects.toThrow(
-      'the command ended with status 7; pgraft-replica1 could not be started again: no such container; npm start then brings it back',
+      'the command ended with status 7; pgraft-replica1 could not be started again: no such container; once that is fixed, npm start brings it back',
     );
   });
 
@@ -218,7 +218,7 @@ describe('maintain', () => {
   it('does not touch a server that is needed', async () => {
     const { opened, done } = live({ servers: 2 });
     await expect(maintain(opened, { node: '2', command: [], run: runs(done, 0), report })).rejects.toThrow(
-      /^pgraft-replica1 cannot go out of service now: without it 1 of 2 voters would be left/,
+      /^pgraft-replica1 cannot go out of service now: without it, 1 of 2 voters would be left/,
     );
     expect(done).toEqual([]);
   });

@@ -85,19 +85,19 @@ describe('planSwitchover', () => {
       'has no vote',
       { ...healthy, members: healthy.members.map((member) => ({ ...member, voter: member.id !== 2 })) },
       2,
-      /^pgraft-replica1: a spare: it does not vote; so it cannot take over/,
+      /^pgraft-replica1: it is a spare, which is a member that does not vote yet; so it cannot take over/,
     ],
     [
       'has no majority behind it',
       nobodyLeads(stopped(healthy, 2, 3)),
       undefined,
-      /^no majority: 1 of 3 voters answers and 2 must, .*docker start pgraft-replica1 brings it back/,
+      /^no majority: 1 of 3 voters answers, but a majority needs 2, .*docker start pgraft-replica1 brings it back/,
     ],
     [
       'would be without a majority',
       stopped(healthy, 3),
       2,
-      /^without pgraft-primary 1 of 3 voters would answer, and 2 must: pgraft-replica2: the container is exited/,
+      /^a switchover stops pgraft-primary briefly, and then 1 of 3 voters would answer, but a majority needs 2: pgraft-replica2: the container is exited/,
     ],
     [
       'finds nobody who leads',

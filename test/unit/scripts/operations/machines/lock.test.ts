@@ -176,7 +176,9 @@ describe('the lock on one machine', () => {
     const { machines, hold, warnings } = oneMachine();
     machines.put('full', [0]);
     await hold();
-    expect(warnings).toEqual([expect.stringMatching(/^warning: other checkouts are not kept .*no space left/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^warning: the lock of cluster \S+ could not be taken.*no space left/),
+    ]);
     machines.put('down', [0]);
     await expect(hold()).rejects.toThrow(UnreachableError);
   });

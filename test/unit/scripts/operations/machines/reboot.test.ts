@@ -54,7 +54,7 @@ describe('the right to reboot', () => {
     ),
   ])('is missed on each machine with the rules %j', async (rules) => {
     await expect(asked({ rules })).rejects.toThrow(
-      /^nothing was changed: .*may not reboot machine 1[^]*machine 3.*"deploy ALL=\(root\) NOPASSWD: \/usr\/sbin\/reboot/,
+      /^nothing was changed: .*is not allowed to reboot machine 1[^]*machine 3.*"deploy ALL=\(root\) NOPASSWD: \/usr\/sbin\/reboot/,
     );
   });
 

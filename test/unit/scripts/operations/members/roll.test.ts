@@ -243,7 +243,7 @@ describe('prepareReplacement', () => {
     for (const id of [2, 3]) Object.assign(group.server(id), { up: false, definition: 'new' });
     const { lock, work } = rolling(group, 1);
     await expect(work()).rejects.toThrow(
-      /^pgraft-primary waits .*: no server accepts writes \(1 of 3 voters answers and 2 must.*\); it was not replaced and keeps running; fix that/,
+      /^pgraft-primary waits .*: no server accepts writes \(1 of 3 voters answers, but a majority needs 2.*\); it was not replaced and keeps running; fix the cause/,
     );
     expect(lock.current).toBeUndefined();
   });

@@ -151,7 +151,10 @@ describe("start for a cluster of a user's stack", () => {
     const { world, site, repair } = ownStack();
     for (const { files } of site.servers) files.delete(recordFile(declarationRecord.name));
     await repair();
-    expect([world.changes, world.notes]).toEqual([[], [expect.stringContaining('have no declaration yet')]]);
+    expect([world.changes, world.notes]).toEqual([
+      [],
+      [expect.stringContaining('do not have the deployed settings on record yet')],
+    ]);
   });
 
   it('does not take a declaration that it cannot read for none', async () => {

@@ -109,7 +109,7 @@ describe('no step runs (R46)', () => {
       ({ west }) => {
         west.redeclare({ standbyOf: undefined });
       },
-      'a deploy promotes none',
+      'a deploy never promotes a cluster',
     ],
     [
       'during a promotion',

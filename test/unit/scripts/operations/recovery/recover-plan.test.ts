@@ -98,7 +98,9 @@ describe('planRecovery', () => {
     const newer = server(2, lost, { term: 3, lsn: '1/0' });
     const newest = server(3, lost, { term: 3, lsn: '10/0' });
     const given = (id: number) => reason(plan([older, newer, newest], id));
-    expect(given(1)).toMatch(/^primary does not have the newest data, replica2 has: .*npm run recover -- replica2$/);
+    expect(given(1)).toMatch(
+      /^primary does not have the newest data, but replica2 does: .*npm run recover -- replica2$/,
+    );
     expect(given(2)).toContain('replica2 has');
     expect(given(3)).toBe('no stop but replica2');
   });
@@ -129,7 +131,12 @@ describe('planRecovery', () => {
       'node 3 accepts writes',
     ],
     ['one leads that does not serve yet', [server(1, member)], { id: 1, writable: false }, 'pgraft-primary leads'],
-    ['a majority is whole', [server(1, member), server(2, member), server(3, lost)], undefined, 'a majority of 3'],
+    [
+      'a majority is whole',
+      [server(1, member), server(2, member), server(3, lost)],
+      undefined,
+      'a majority of the 3 voters',
+    ],
     ['a server is stopped', [server(1, lost), server(2, 'exited')], undefined, 'pgraft-replica1 is down'],
     ['two are stopped', [server(1, 'exited'), server(2, 'paused')], undefined, 'are down'],
     ['a server does not answer', [server(1, lost), server(2, 'running')], undefined, 'cannot be asked'],
@@ -207,7 +214,7 @@ describe('planRecovery', () => {
       const servers = [server(1, lost), newer];
       expect(plan(servers, 1).kind).toBe('recover');
       expect(reason(plan(servers, 2))).toMatch(
-        /^the data of replica1 was rewound or cloned, .* primary has complete data: say/,
+        /^the data of replica1 was rewound or cloned, .* primary has complete data: run/,
       );
       expect(reason(plan(servers))).toContain(
         'replica1 (before it was rewound or cloned it had data up to 0/9000000 after the promotion of term 5)',
@@ -223,15 +230,15 @@ describe('planRecovery', () => {
 
     it('does not keep its server from voting: a majority with it may come back by itself', () => {
       const servers = [server(1, member), server(2, member, unfinished('0/1')), server(3, lost)];
-      expect(reason(plan(servers, 1))).toContain('a majority of 3');
+      expect(reason(plan(servers, 1))).toContain('a majority of the 3 voters');
     });
   });
 
   it('stops where a container is gone and its volume is there: it may have the newest data', () => {
     const bare = { ...server(2, 'missing'), volume: 'pgraft-replica1-data' };
     expect(reason(plan([server(1, member), bare, server(3, 'missing')], 1))).toBe(
-      'the container of pgraft-replica1 is gone, its volume is not, and may have the newest data: npm start recreates the container; ' +
-        'if that data may go: docker volume rm pgraft-replica1-data (with protectData, remove the container that holds it first)',
+      'the container of pgraft-replica1 is gone, but its volume still exists and might have the newest data: npm start recreates the container; ' +
+        'to delete that data for good instead, run: docker volume rm pgraft-replica1-data (with protectData, remove the container that holds it first)',
     );
   });
 

@@ -48,6 +48,8 @@ describe('settle', () => {
 
   it('stops plainly where nothing is left', async () => {
     const clock = fakeClock();
-    await expect(settle(() => Promise.resolve(undefined), clock)).rejects.toThrow('left no container');
+    await expect(settle(() => Promise.resolve(undefined), clock)).rejects.toThrow(
+      'no container of the cluster is left',
+    );
   });
 });

@@ -29,7 +29,7 @@ describe('a deploy', () => {
 
   it('promotes no standby cluster, and waits for a promotion that is accepted', () => {
     expect(refusal(standby, { following })).toBeUndefined();
-    expect(refusal({}, { following })).toContain('a deploy promotes none');
+    expect(refusal({}, { following })).toContain('a deploy never promotes a cluster');
     const promotion = { id: 'a', source: 'east', stage: 'accepted' } as const;
     expect(refusal(standby, { following, promotion })).toContain('is not finished');
   });

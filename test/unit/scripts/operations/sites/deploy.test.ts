@@ -77,7 +77,7 @@ describe('a deploy with standbyOf', () => {
     [
       'a restore is requested too',
       ({ west }) => (west.cluster.restoreFrom = { to: 'latest', allowPartial: false, restorePoint: false }),
-      'and so is standbyOf',
+      'but standbyOf is set too',
     ],
     ['the source has no archive', ({ world, archive }) => world.lost.add(archive), 'has no archive of cluster east'],
     [

@@ -49,8 +49,8 @@ describe('promote --force (R50)', () => {
     const repair = sites.world.fail(/store .*fenced/);
     await sites.promote(fencing);
     expect(recordOf(sites.west).promotion?.isFinished).toBe(true);
-    expect(sites.world.notes.join()).toContain('warning: cluster east may not be fenced');
-    await expect(sites.promote(fencing)).rejects.toThrow('may not be fenced');
+    expect(sites.world.notes.join()).toContain('warning: cluster east might still accept writes');
+    await expect(sites.promote(fencing)).rejects.toThrow('is not confirmed to be in the backup store');
     repair();
     await sites.promote(fencing);
     expect(sites.east.primary).toBeUndefined();
@@ -84,7 +84,7 @@ describe('a fenced cluster', () => {
     const { world, east } = sites;
     expect(await problemsOfEast(sites)).toEqual([expect.stringMatching(/fenced by cluster west.*--unfence/)]);
     const refusal = await world.command(east, async ({ docker }) => findRefusal('backup', 'east', docker));
-    expect(refusal).toMatch(/cluster east is fenced, .*--unfence/);
+    expect(refusal).toMatch(/cluster east is fenced .*--unfence/);
   });
 
   it('is deployed only with standbyOf and all of its voters', async () => {

@@ -281,7 +281,9 @@ it('the status of an emptied server names start, which has it follow again', asy
   const { world, west } = twoSites();
   west.server(2).loseVolume();
   const view = await world.command(west, readStatus);
-  expect(view && problemsOf(view)).toEqual([expect.stringMatching(/^west-replica1: .*volume is empty, and npm start/)]);
+  expect(view && problemsOf(view)).toEqual([
+    expect.stringMatching(/^west-replica1: .*volume is empty, so run npm start/),
+  ]);
   await world.start(west);
   expect(follower(west, 2).copy).toBe('first');
 });

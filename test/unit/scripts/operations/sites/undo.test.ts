@@ -169,7 +169,7 @@ describe('the election after an undo', () => {
   it('leaves the source writable, and says so, if the store keeps its mark', async () => {
     const { world, east, undo } = await demoted();
     world.fail(/store .*demoted/);
-    await expect(undo()).rejects.toThrow('accepts writes, but its archive is still marked as demoted');
+    await expect(undo()).rejects.toThrow('accepts writes, but its archive might still record the demotion');
     expect([east.primary !== undefined, recordOf(east)]).toEqual([true, {}]);
   });
 });

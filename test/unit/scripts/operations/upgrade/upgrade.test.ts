@@ -376,7 +376,7 @@ describe('an interrupted upgrade', () => {
       const { world, site } = cluster;
       await world.interrupt(point, cluster.deploy);
       site.server(1).condition = 'silent';
-      await expect(cluster.settle()).rejects.toThrow('it may be committed in a volume that cannot be read');
+      await expect(cluster.settle()).rejects.toThrow('a volume that cannot be read might already have data');
       expect(world.changesLike(/upgrade (undo|commit)/)).toEqual([]);
     },
   );
@@ -500,7 +500,7 @@ describe('the review of another postgresVersion', () => {
     });
     cluster.site.server(1).condition = 'silent';
     await expect(review(cluster, with17(cluster))).resolves.toMatchObject({
-      refusals: [expect.stringContaining('cannot be decided')],
+      refusals: [expect.stringContaining('can be neither finished nor undone')],
     });
   });
 
