@@ -142,7 +142,9 @@ describe('a cluster with poolers', () => {
     await client.query('select 1');
     const refused = await project.npm('switchover');
     expect(refused.status).toBe(1);
-    expect(refused.stderr).toMatch(/app \(nightly report\) has a transaction open for \d+ s, process \d+; end it/);
+    expect(refused.stderr).toMatch(
+      /app \(nightly report\) has a transaction open for \d+ s, process \d+; end that transaction/,
+    );
     expect(await project.primary()).toBe(primary);
     await client.query('commit');
     await client.end();

@@ -142,7 +142,7 @@ describe('a planned change of the primary', () => {
   ])('refuses, names the transaction and --force, and holds nobody: %s', async (_, began) => {
     const { done, change } = clusterWith({ began });
     await expect(change()).rejects.toThrow(
-      /process [78]; end it .* npm run switchover -- --force; nothing was changed/,
+      /process [78]; end that transaction .* npm run switchover -- --force; nothing was changed/,
     );
     expect(done).toEqual(['release']);
   });

@@ -101,7 +101,7 @@ describe('planRecovery', () => {
     expect(given(1)).toMatch(
       /^primary does not have the newest data, but replica2 does: .*npm run recover -- replica2$/,
     );
-    expect(given(2)).toContain('replica2 has');
+    expect(given(2)).toContain('but replica2 does');
     expect(given(3)).toBe('no stop but replica2');
   });
 
@@ -224,7 +224,7 @@ describe('planRecovery', () => {
     it('is used, with a warning, when no server has complete data', () => {
       const servers = [server(1, lost, { data: 'doubtful', lsn: '' }), newer, server(3, lost, unfinished('0/7000000'))];
       expect(plan(servers, 2).kind).toBe('recover');
-      expect(reason(plan(servers, 3))).toContain('replica1 has');
+      expect(reason(plan(servers, 3))).toContain('but replica1 does');
       expect(reason(plan(servers))).toContain('No server has complete data. The newest data is that of replica1');
     });
 
