@@ -30,7 +30,7 @@ export async function holdLock(
   } catch (error) {
     if (!isLockUnusable(error)) throw error;
     warn(
-      `warning: the lock of cluster ${prefix} could not be taken, so nothing stops another checkout from changing it at the same time: ${error.message}`,
+      `warning: the lock of cluster ${prefix} could not be taken, so nothing stops someone else from changing the cluster at the same time: ${error.message}`,
     );
     return { lost: new Promise(() => undefined), release: async () => Promise.resolve() };
   }

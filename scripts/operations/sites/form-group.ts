@@ -62,7 +62,7 @@ export async function formGroup(formation: Formation, live: Live, report: Report
   for (const { container, id } of others.filter((one) => !isLevel(one)))
     report.note(
       `warning: ${container} copies all data from ${giver.container}: ` +
-        `${failed.find((one) => one.id === id)?.error.message ?? 'its replay has ended at another position'}`,
+        (failed.find((one) => one.id === id)?.error.message ?? 'its replay has ended at another position'),
     );
   const joining = [...others, ...done.filter(({ id }) => id === donor.id)];
   if (joining.length > 0) {
