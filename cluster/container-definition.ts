@@ -6,6 +6,7 @@ import type { HookCluster } from './hook-input.js';
 import { endpointLabel, healthLabel } from './hosts.js';
 import { buildArgumentsOf } from './image-tag.js';
 import { reportVariable } from './report-replicas.js';
+import { ownHeartbeat } from './settings/heartbeat.js';
 import {
   declaredLimits,
   postgresConfLines,
@@ -165,6 +166,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
   const attributes = declaredAttributes(settings);
   const tls = declaredTls(settings, topology);
   const { files } = declaredPackages(settings);
+  const heartbeat = ownHeartbeat(settings);
   return {
     ...topology,
     ...(settings.preferredPrimary !== undefined && { preferredPrimary: settings.preferredPrimary }),
@@ -181,6 +183,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
     reloadable: reloadableLines(settings),
     ...(settings.backup !== undefined && { backup: settings.backup }),
     ...(settings.standbyOf !== undefined && { standbyOf: settings.standbyOf }),
+    ...(heartbeat !== undefined && { heartbeat }),
     ...(tls !== undefined && { tls }),
     limits: declaredLimits({ ...settings.postgresSettings, ...senderLimit(settings.maxConsumers) }),
     ...(settings.dropDatabases !== undefined && { dropDatabases: [...settings.dropDatabases] }),

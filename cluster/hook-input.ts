@@ -136,6 +136,8 @@ export const hookClusterSchema = z.strictObject({
   backup: backupSettings,
   /** @default - it follows no cluster */
   standbyOf: standbySettings,
+  /** The name of the variable with its URL, which is always this cluster's own. @default - it makes no calls */
+  heartbeat: z.string().optional(),
   /** A `DeclaredTls`. @default - there is no TLS */
   tls: z
     .strictObject({

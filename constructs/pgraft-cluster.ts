@@ -13,6 +13,7 @@ import { withFreeSessionPort, withoutSessionPort, yieldsSessionPort } from '../c
 import { restoreRequest } from '../cluster/settings/restore.js';
 import { SettingsError } from '../cluster/settings/checks.js';
 import { doubtsOf } from '../cluster/settings/doubts.js';
+import { foreignHeartbeat } from '../cluster/settings/heartbeat.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { stateDirectory } from '../cluster/state-path.js';
 import { authorityFile } from '../cluster/tls.js';
@@ -134,6 +135,9 @@ export class PgraftCluster extends Construct {
     reportUncaughtMistakes();
     const { root = projectDirectory, program = programDirectory, attempt = 1, standalone = false } = this.#place();
     const settings = checkProps(this, props);
+    const foreign = standalone ? undefined : foreignHeartbeat(settings);
+    if (foreign !== undefined)
+      throw new SettingsError([`heartbeat = ${JSON.stringify(settings.heartbeat)} (PgraftCluster ${id}): ${foreign}`]);
     for (const doubt of doubtsOf(settings)) warn(this, doubt);
     // no error, because a destroy needs this stack too
     for (const problem of fileProblems(declaredPackages(settings).files))

@@ -186,6 +186,12 @@ export interface PgraftSettings {
    */
   readonly exporter?: boolean | PgraftExporter | undefined;
   /**
+   * The name of the environment variable with a URL that the cluster calls every minute while it is well. The name is
+   * the prefix in capitals and then `_HEARTBEAT_URL`, such as `SHOP_DB_HEARTBEAT_URL` for `shop-db`.
+   * @default - no calls
+   */
+  readonly heartbeat?: string | undefined;
+  /**
    * TLS for clients and between the servers. Always on with `hosts`; `true` for all defaults.
    * @default - none
    */

@@ -100,7 +100,9 @@ function mistake(name: string, value: unknown, source: string | undefined, cause
   const given = `${name} = ${JSON.stringify(value)}`
     .replaceAll(/-----BEGIN[^"]*/g, '-----BEGIN…')
     .replaceAll(/"password":"(\\.|[^"\\])*"/g, '"password":…');
-  return `${given} (${source ?? 'default'}): ${cause}`;
+  // the URL of the heartbeat may have been given in place of its variable
+  const isSecret = name === 'heartbeat' && !/^heartbeat = "?\w*"?$/.test(given);
+  return `${isSecret ? 'heartbeat = …' : given} (${source ?? 'default'}): ${cause}`;
 }
 
 /** A sharedMemory above the memory limit has no effect. That is a mistake only if the user chose the value. */

@@ -1,12 +1,16 @@
 /** Values that are probably mistakes. Releases have accepted them, so they keep their meaning and get a warning. Pure. */
 import { isIP } from 'node:net';
 import { covers } from '../address-ranges.js';
-import type { CatalogSettings } from './catalog.js';
+import { foreignHeartbeat } from './heartbeat.js';
 import { repeatedNames } from './postgres.js';
+import type { ClusterSettings } from './schema.js';
 
 /** Each has the value, the cause and the fix. */
-export function doubtsOf({ allowFrom, roles = {} }: CatalogSettings): string[] {
+export function doubtsOf(settings: ClusterSettings): string[] {
+  const { allowFrom, roles = {}, heartbeat = '' } = settings;
   return [
+    // no error, because all standalone clusters of a folder get the setting
+    ...[foreignHeartbeat(settings) ?? []].flat().map((cause) => `heartbeat is ${heartbeat}: ${cause}`),
     ...addressDoubts(allowFrom),
     ...Object.entries(roles).flatMap(([name, role]) => {
       const own = `of role ${JSON.stringify(name)}`;

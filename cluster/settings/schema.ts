@@ -30,6 +30,7 @@ import {
   asText,
   type Form,
 } from './forms.js';
+import { heartbeatSetting } from './heartbeat.js';
 import { hostsSettings } from './hosts.js';
 import { imageRepositorySetting } from './image-repository.js';
 import { standbySettings } from './standby.js';
@@ -352,6 +353,15 @@ const entries = {
     form: asFeature('PgraftExporter', '{"port": 9187}'),
     description: 'Metrics of every PostgreSQL for Prometheus',
     see: '../guide/monitoring.md',
+  },
+  heartbeat: {
+    variable: 'PGRAFT_HEARTBEAT',
+    schema: heartbeatSetting,
+    form: asText,
+    description:
+      'The name of the environment variable with a URL that the cluster calls every minute while it is well. The name is the prefix in capitals and then `_HEARTBEAT_URL`, such as `SHOP_DB_HEARTBEAT_URL` for `shop-db`',
+    propDefault: 'no calls',
+    see: '../guide/monitoring.md#a-heartbeat',
   },
   tls: {
     variable: 'PGRAFT_TLS',

@@ -9,7 +9,7 @@ import { prefixMistake } from './types.js';
 
 /** Variables that start like ours without being settings. */
 const otherVariables =
-  /^PGRAFT_(HOOK_|TEST_|HOME$|SKIP_VERIFY$|VERIFY_JOBS$|VERIFY_MAX_RATE$|S3_KEY$|S3_SECRET$|AGE_KEY$|AGE_KEY_FILE$)/;
+  /^PGRAFT_(HOOK_|TEST_|HOME$|SKIP_VERIFY$|VERIFY_JOBS$|VERIFY_MAX_RATE$|S3_KEY$|S3_SECRET$|AGE_KEY$|AGE_KEY_FILE$|(\w+_)?HEARTBEAT_URL$)/;
 /** Context keys that belong to cdktf itself. */
 const otherContext = new Set(['excludeStackIdFromLogicalIds', 'allowSepCharsInLogicalIds']);
 

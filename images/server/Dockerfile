@@ -102,6 +102,12 @@ RUN printf 'path-exclude=%s\n' \
  && install -d -o postgres -g postgres -m 0750 /var/lib/pgbackrest /var/spool/pgbackrest \
  && rm -rf /etc/pgbackrest.conf /var/log/pgbackrest
 
+# For the setting heartbeat. In a layer of its own, so that a machine which has the layer above keeps its release of PostgreSQL.
+RUN apt-get -o Acquire::Languages=none update \
+ && DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Options::=--force-unsafe-io install -y --no-install-recommends curl \
+ && apt-get clean \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/debconf/*-old /var/log/apt /var/log/*.log
+
 # The packages of the cluster setting "packages". Debian's install scripts need Perl, so it is reinstalled first.
 # A package that is named for one version of PostgreSQL must exist for the newest, and is also installed for 17 if it exists.
 # A word <name>=<version>@sha256:<checksum> stands for the file <name>.deb, which the deploy adds to a copy of this context.

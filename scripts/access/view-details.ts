@@ -281,6 +281,15 @@ export interface TakeoverFacts {
   readonly isUnsupported?: true;
 }
 
+export interface HeartbeatView {
+  /** The setting `heartbeat`. */
+  readonly variable: string;
+  /** The newest call that the receiver has accepted (ISO 8601), and the server that made it. A restart forgets it. */
+  readonly lastCall: { readonly at: string; readonly id: number } | null;
+  /** Why there are no calls; empty while there are. */
+  readonly stopped: readonly string[];
+}
+
 export type Detail =
   | 'nodes'
   | 'missingDisks'
@@ -300,6 +309,7 @@ export type Detail =
   | 'invalidIndexes'
   | 'differences'
   | 'pendingSettings'
+  | 'heartbeat'
   | 'version'
   | 'failovers';
 

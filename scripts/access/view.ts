@@ -16,6 +16,7 @@ import type {
   TakeoverFacts,
   Unchecked,
   VersionView,
+  HeartbeatView,
   ImageAge,
 } from './view-details.js';
 import type { ArchitectureChange } from './architecture.js';
@@ -82,6 +83,8 @@ export interface ClusterView {
   readonly exporter?: ExporterView | undefined;
   /** With `hosts`, those of the machines that answer. @default - there is only `exporter` */
   readonly exporters?: readonly ExporterView[] | undefined;
+  /** Undefined without the setting `heartbeat`, or if that was not read. */
+  readonly heartbeat?: HeartbeatView | undefined;
   /** Undefined without TLS, or if that was not read. */
   readonly tls?: TlsView | undefined;
   /** Undefined if the cluster is not protected, or that was not read. */

@@ -48,6 +48,8 @@ export interface AppPlan extends Omit<App, 'stacks'>, Resumption {
   readonly stack: Stack;
   /** The saved plan. */
   readonly file: string;
+  /** What `terraform show -json` prints of it. */
+  readonly json: string;
   /** Terraform's own description of it. */
   readonly text: string;
   readonly reviews: readonly Review[];
@@ -116,7 +118,7 @@ export async function withStackPlan<T>(
     const unrefreshed = unreachable ?? (isBlind ? 'OpenTofu would ask the lost machine' : undefined);
     const { reviews, secrets } = await reviewsOf(json, { stateOnly, unrefreshed });
     const others = otherChangesIn(json);
-    const planned = { file, text: changesOnly(text), reviews, secrets, others, unreachable };
+    const planned = { file, json, text: changesOnly(text), reviews, secrets, others, unreachable };
     return await work({ stack, terraform, env, ...planned, ...resumed });
   } finally {
     rmSync(directory, { recursive: true, force: true });

@@ -29,6 +29,7 @@ import type { Review } from '../plan/review.js';
 import { paintFor } from '../status/format.js';
 import { statusPage } from '../status/status-page.js';
 import { renewCertificates } from '../app/renew-certificates.js';
+import { renewHeartbeats } from '../app/renew-heartbeats.js';
 
 interface Options {
   readonly allowDangerous?: boolean;
@@ -76,7 +77,10 @@ async function deployApp(plan: AppPlan): Promise<void> {
     { program: terraform, args, cwd: stack.directory, env, terraform },
     console.error,
   );
-  if (status === 0) return renewCertificates(stack.clusters);
+  if (status === 0) {
+    await renewCertificates(stack.clusters);
+    return renewHeartbeats(plan.json);
+  }
   if (interruptedBy !== undefined)
     throw new InterruptedError(interruptedBy, 'interrupted: what was made so far stays; the next deploy resumes');
   throw new UserError(`${terraform} apply of stack ${stack.name} failed; see the error above`);

@@ -35,6 +35,7 @@ const readers = {
     const isOwn = tls !== undefined && tls.authority !== 'cluster';
     return {
       backup: textOf(triggers['backup'], (text): unknown => JSON.parse(text)),
+      heartbeat: triggers['heartbeat'],
       tls: tls && (isOwn ? { certificate: `hash ${tls.certificate}`, ca: `hash ${tls.authority}` } : {}),
       requireTls: tls?.required === true || undefined,
       'DNS names of hosts and tls': triggers['names'],

@@ -5,12 +5,12 @@ import type { Change } from '../catalog/changes.js';
 import { describeChange } from '../catalog/describe.js';
 import type { Attributes } from '../catalog/existing.js';
 import { lessBackup } from './backups.js';
-import { settingChanges } from './causes.js';
+import { settingChanges, unset } from './causes.js';
 import { logicalChange, type ClusterChanges } from './changes.js';
 
 /** One sentence for each, with the old and the new value. */
 export function weakenings(changes: ClusterChanges): string[] {
-  const { backups, protection, nodes, reloads, cutOff } = changes;
+  const { backups, protection, nodes, reloads, cutOff, edits } = changes;
   // each server has the same causes
   const settings = new Map(
     settingChanges([...reloads, ...nodes.flatMap(({ causes }) => causes)]).map((change) => [change.name, change]),
@@ -21,6 +21,9 @@ export function weakenings(changes: ClusterChanges): string[] {
     ...(backups === undefined ? [] : lessBackup(backups)),
     ...(protection.before && !protection.after
       ? ['protectData goes from true to false: from then on an edit can delete the data.']
+      : []),
+    ...(edits.made.some(({ setting, to }) => setting === 'heartbeat' && to === unset)
+      ? ['heartbeat is turned off: its receiver raises the alarm, and hears of no later fault.']
       : []),
     ...(logicalChange(nodes) === 'off'
       ? ['logicalReplication goes from true to false: consumers of changes can no longer rely on a slot.']

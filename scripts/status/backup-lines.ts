@@ -15,7 +15,7 @@ export function momentText(time: number): string {
   return `${new Date(time).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 }
 
-function ageText(view: ClusterView, time: number): string {
+export function ageText(view: ClusterView, time: number): string {
   const age = Math.max(Date.parse(view.takenAt) - time, 0);
   return `${prettyMs(age, { secondsDecimalDigits: 0, unitCount: 2 })} ago`;
 }

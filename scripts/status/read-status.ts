@@ -11,6 +11,7 @@ import { databaseReaders } from './databases.js';
 import { readMissing } from './dependencies.js';
 import { diskSentences, readMissingDisks } from './disks.js';
 import { problemsOf } from './health.js';
+import { readHeartbeat } from './heartbeat.js';
 import { readIdleBackup } from './idle-backup.js';
 import { readProtection, type Protection } from '../access/protection.js';
 import { answering, answeringObjects, type ClusterObjects, type Docker } from '../access/docker.js';
@@ -139,6 +140,7 @@ async function readDetails(
       backups: async (deadline, onUnknown) =>
         primary?.endpoint && readBackups(sql, primary.endpoint, deadline, onUnknown.bind(undefined, primary.id)),
       isBackupIdle: async (...asking) => readIdleBackup(sql, view, ...asking),
+      heartbeat: async (...asking) => readHeartbeat(sql, view, ...asking),
       logicalSlots: async (...asking) => readSlots(sql, view, ...asking),
       verification: async (...asking) => (isPassive ? undefined : readVerification({ sql }, view, ...asking)),
       upgrade: async (...asking) => readUpgrade(sql, view, ...asking),

@@ -6,6 +6,7 @@ import { failoverSafety, failoverSentence } from './failover.js';
 import { downSince, healthSentence, problemsOf, quorumOf, unescapedProblemsOf } from './health.js';
 import { votesWhileStarting } from './starting-standby.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
+import { heartbeatLines } from './heartbeat.js';
 import { imageAgeLines } from './image-ages.js';
 import { unaskedLeader } from './machine-advice.js';
 import { machineLines, machinesThatMayFail } from './machines.js';
@@ -69,6 +70,7 @@ export function statusPage(view: ClusterView, colours: Paint = plain): string {
     block('TLS', view.tls && tlsLines(view.tls)),
     block('Poolers', view.poolers && poolerLines(view.poolers).map(terminalLine)),
     block('Monitoring', exportersIn(view).map(exporterLine)),
+    block('Heartbeat', view.heartbeat && heartbeatLines(view, view.heartbeat, paint)),
     block('Health', summaryLines(view, paint)),
   ];
   return blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');

@@ -24,6 +24,7 @@ const details = {
   invalidIndexes: { subject: 'the indexes', judged: false, isProgram: true },
   differences: { subject: 'differences of settings', judged: false },
   pendingSettings: { subject: 'settings that wait for a restart', judged: false },
+  heartbeat: { subject: 'the heartbeat', judged: false },
   version: { subject: 'its version', judged: false },
   failovers: { subject: 'recent failovers', judged: false },
 } as const;

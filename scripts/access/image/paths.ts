@@ -29,6 +29,8 @@ export const recoveryRefusalFile = '/var/run/postgresql/pgraft-node.recovery';
 export const recoveryProblemFile = '/var/run/postgresql/pgraft-node.unkept';
 export const crashesFile = '/var/run/postgresql/pgraft-node.crashes';
 export const gaugesFile = '/dev/shm/pgraft-node.gauges';
+/** Absent in 0.3.0 and before. */
+export const heartbeatFile = '/dev/shm/pgraft-node.heartbeat';
 export const roomFile = '/dev/shm/pgraft-node.room';
 /** Of `pgraft-node serve-restored`. */
 export const restoredSocket = '/var/run/postgresql/restore';

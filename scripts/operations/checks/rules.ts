@@ -12,6 +12,7 @@ import { fileProblems } from '../../../cluster/declared-packages.js';
 import { isActive } from '../../../cluster/hosts.js';
 import { activeEngines } from '../../access/engines.js';
 import { requestedRestore } from '../backups/pending-restore.js';
+import { compareHeartbeat } from '../settings/heartbeat-url.js';
 import { findForeignFiles } from '../machines/package-files.js';
 import { checkMachines } from '../machines/preflight.js';
 import { siteRefusal } from '../sites/rules.js';
@@ -58,6 +59,15 @@ const table = [
     concerns: ({ machines = [] }) => !machines.every(isActive),
     needs: ['machines', 'servers'],
     check: async ({ cluster, docker }) => ({ refusals: await markedRefusals(cluster, docker) }),
+  },
+  {
+    name: 'heartbeat',
+    about: 'the URL of the heartbeat',
+    concerns: ({ heartbeat }) => heartbeat !== undefined,
+    needs: ['machines', 'servers'],
+    check: async ({ cluster, docker }) => ({
+      refusals: [(await compareHeartbeat(cluster, docker)).refusal ?? []].flat(),
+    }),
   },
   {
     name: 'postgres version',

@@ -20,6 +20,7 @@ import { storePasswords } from '../backups/stored-passwords.js';
 import { hasCredentials, updateCredentialsAuthority } from '../credentials/write-credentials.js';
 import { applyProtection } from '../protection/protect.js';
 import { updateExtensions } from '../extensions/update-extensions.js';
+import { applyHeartbeat } from '../settings/heartbeat-url.js';
 import { preferPrimary } from '../leader/prefer.js';
 import { spreadPasswords } from '../shared/spread-passwords.js';
 import { enforceSettings } from '../members/enforce-settings.js';
@@ -69,6 +70,8 @@ export const steps: readonly Step[] = [
   { name: 'site', hooks: ['join', 'version'], modes: anySite, run: reconcileSite },
   // both spread all records, which a new volume lacks
   { name: 'records', hooks: ['version'], modes: anySite, run: records },
+  // Version has it too, so that any deploy that changes something brings a new URL
+  { name: 'heartbeat', hooks: ['join', 'version'], modes: anySite, run: heartbeat },
   { name: 'backups', hooks: ['join'], beforeDeploy: true, modes: withPrimary, run: backups },
   { name: 'replication', hooks: [], beforeDeploy: true, modes: withPrimary, run: repairReplication },
   { name: 'tls', hooks: ['join'], modes: withPrimary, run: tls },
@@ -119,6 +122,10 @@ async function records({ cluster, hook, docker, report }: Run): Promise<void> {
   });
   // outside a hook, the step backups follows and seals
   if (hook !== undefined) await sealArchives(servers, { report, isOptional: true });
+}
+
+async function heartbeat(run: Run): Promise<void> {
+  await applyHeartbeat(run.cluster, run);
 }
 
 async function backups({ cluster, hook, site, docker, report }: Run): Promise<void> {

@@ -43,6 +43,7 @@ const values: readonly unknown[] = [
   ...[undefined, true, false, 2, 5, 18, 512, 7500, 'shop', 'app', 'leaving', 'lost', 'never', '30min', '0.0.0.0'],
   ...['192.0.2.9', 'db.example.com', '172.30.7.0/24', '17.12-0+deb13u1', '2027-01-05', 'host', otherPem],
   'registry.example.com/team/pgraft',
+  'PGRAFT_HEARTBEAT_URL',
   ...[
     [3],
     ['shop'],

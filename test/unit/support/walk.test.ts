@@ -74,6 +74,7 @@ it('the walk edits every setting, or has a reason not to', () => {
       'upgradeWithoutBackup',
       'patchDate',
       'imageRepository',
+      'heartbeat',
     ],
   };
   const edited = Object.values(features).map(({ setting }) => setting.split('.')[0]);

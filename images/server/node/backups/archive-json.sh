@@ -105,3 +105,20 @@ authority_line() {
   jq --null-input --raw-input --raw-output '[inputs | capture("^(?<key>authority(_key)?)=(?<value>.+)$") | .value |= @base64d] | from_entries
     | select(.authority_key) | "tls-authority:\({authority, authorityKey: .authority_key} | tojson | @base64)"'
 }
+
+# newest_backup_end: prints when it was complete, or 0 without a backup, and whether it has found damaged pages.
+newest_backup_end() {
+  read_json '.[0].backup[-1] | "\(.timestamp.stop // 0) \(.error == true)"'
+}
+
+# url_to_call: of the record `heartbeat`. Prints nothing if the heartbeat is off.
+url_to_call() {
+  read_json '.url // empty'
+}
+
+# declared_servers: of the record `declaration`. Prints the number of voters and the backups' schedule or `off`, and then
+# a line for each server: its name, its container, and where the others reach its health port.
+declared_servers() {
+  read_json '.cluster | "\(.nodes | map(select(.reportReplica | not)) | length) \(.backup.schedule // "off")",
+    (.nodes[] | "\(.name) \(.container) \(if .address then "\(.address):\(.healthPort)" else "\(.hostname):8008" end)")'
+}

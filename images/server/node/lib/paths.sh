@@ -88,6 +88,7 @@ restore_dir="$socket_dir/restore"
 replay_dir="$restore_dir/replay"
 search_file="$socket_dir/pgraft-node.search" # why the last search found no primary (primary.sh)
 gauges_file="$node_root/dev/shm/pgraft-node.gauges" # in memory, because it has to tell of a full disk (gauges.sh)
+heartbeat_file="$node_root/dev/shm/pgraft-node.heartbeat" # the last call, and why there are none (heartbeat.sh)
 rewind_output_file="$node_root/dev/shm/pgraft-node.rewind" # in memory too: a lost line could hide that it has written
 clone_room_file="$node_root/dev/shm/pgraft-node.room" # what a clone would need (clone-room.sh)
 out_of_room_file="$node_root/dev/shm/pgraft-node.full" # PostgreSQL was stopped on a full disk (out-of-room.sh)

@@ -30,6 +30,8 @@ command_run() {
   upkeep_pid=$!
   watch_site {volume_lock}<&- &
   site_pid=$!
+  run_heartbeat {volume_lock}<&- &
+  heartbeat_pid=$!
   while ((!stopping)); do
     run_iteration
     ! has_version_changed || restart_entry_point
@@ -52,7 +54,7 @@ drain_log() {
   stop_voter
   stop_fetcher
   stop_follow_health
-  kill "${backups_pid:-}" "${upkeep_pid:-}" "${site_pid:-}" 2>/dev/null || true
+  kill "${backups_pid:-}" "${upkeep_pid:-}" "${site_pid:-}" "${heartbeat_pid:-}" 2>/dev/null || true
   exec >/dev/null 2>&1
   wait_gone "$pump_pid" 2000 || true
   stop_log_copy

@@ -91,6 +91,13 @@ describe('the rules as they are', () => {
     await expect(hooks()).rejects.toThrow(`no server was changed: ${cause}`);
   });
 
+  it('refuse a heartbeat without a URL in the same words on both sides', async () => {
+    const { hooks, review } = await edited(new FakeWorld(), undefined, { heartbeat: 'PGRAFT_HEARTBEAT_URL' });
+    const cause = 'the URL of the heartbeat is not known; set PGRAFT_HEARTBEAT_URL';
+    expect((await review())?.cares).toEqual([expect.stringContaining(`The deploy refuses: ${cause}`)]);
+    await expect(hooks()).rejects.toThrow(`no server was changed: ${cause}`);
+  });
+
   it('let a standby cluster be deployed without S3 keys in the shell', async () => {
     const world = new FakeWorld();
     const { hooks } = await edited(world, world.addStandby('pgraft', world.addCluster('east', { backup })));

@@ -70,14 +70,14 @@ describe('a hook runs its own steps', () => {
   it.each([
     [
       'join',
-      'version declaration site backups tls access architecture upgrade passwords restarts extensions certificates',
-      'version declaration site access certificates',
+      'version declaration site heartbeat backups tls access architecture upgrade passwords restarts extensions certificates',
+      'version declaration site heartbeat access certificates',
     ],
     ['catalog', 'declaration access catalog certificates', 'declaration access certificates'],
     [
       'version',
-      'version declaration site records access architecture extensions takeover images first backup preference registry',
-      'version declaration site records access takeover images registry',
+      'version declaration site records heartbeat access architecture extensions takeover images first backup preference registry',
+      'version declaration site records heartbeat access takeover images registry',
     ],
     ['protect', 'protection', 'protection'],
     ['pooler', 'companions', ''],
