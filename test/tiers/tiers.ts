@@ -63,6 +63,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   },
   patching: { long: ['cluster/patching'] },
   'ordinary-work': { long: ['cluster/ordinary-work'] },
+  heartbeat: { long: ['cluster/heartbeat'] },
   'package-files': { long: ['cluster/package-file'] },
   identity: { long: inside('cluster', 'identity protection') },
   clients: { long: ['cluster/clients', 'cluster/tls'] },

@@ -57,6 +57,7 @@ export const suites: readonly Suite[] = [
       'hosts/from-ci',
     ],
   },
+  { name: 'heartbeat', tests: ['cluster/heartbeat'] },
   { name: 'machines', tests: ['hosts/systemd'] },
   { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
   { name: 'images', tests: [...inside('cluster', 'package-file patching'), 'hosts/registry'] },
