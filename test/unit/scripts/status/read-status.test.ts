@@ -121,7 +121,7 @@ describe('the status', () => {
     expect(await statusWith(never(part))).toMatchObject({
       problems: [],
       remarks: [unchecked(subject)],
-      statements: [1 + 11, expect.any(Number)],
+      statements: [1 + 12, expect.any(Number)],
     });
   });
 
@@ -137,7 +137,7 @@ describe('the status', () => {
     expect(await statusWith(never('has_gaps'))).toMatchObject({
       problems: [expect.stringContaining('pgraft-replica1: PostgreSQL does not answer')],
       remarks: [unchecked('the backups')],
-      statements: [1 + 11, 0],
+      statements: [1 + 12, 0],
     });
   });
 });
