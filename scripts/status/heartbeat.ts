@@ -81,7 +81,7 @@ export function heartbeatLines(view: ClusterView, { lastCall, stopped }: Heartbe
     `${momentText(Date.parse(at))} (${ageText(view, Date.parse(at))}), by ${nameOf(view, id)}`;
   return [
     `Last call: ${lastCall === null ? 'none is known' : call(lastCall)}`,
-    stopped.length === 0 ? paint.good('Calls: every minute') : paint.notable('Calls: stopped'),
+    stopped.length === 0 ? paint.good('Calls: every minute') : paint.notable('Calls: none at present'),
     ...stopped.map((reason) => paint.notable(`- ${reason}`)),
   ];
 }

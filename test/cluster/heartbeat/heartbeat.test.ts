@@ -239,7 +239,7 @@ describe('a standby cluster', { concurrent: true }, () => {
     const newest = async () => (await receiver.calls(west)).at(-1)?.at ?? 0;
     await eventually('the calls to stop', newest, (last) => Date.now() - last > 1.5 * minute, 9 * minute, 5_000);
     expect((await sites.command('west', 'status')).output).toContain(
-      `Calls: stopped\n- ${sites.server('west', 'primary')} does not follow the source\n`,
+      `Calls: none at present\n- ${sites.server('west', 'primary')} does not follow the source\n`,
     );
     expect(await receiver.calls(east, demotedAt)).toEqual([]);
   });

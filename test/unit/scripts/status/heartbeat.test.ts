@@ -34,7 +34,7 @@ it("it shows the last call, also a former primary's, and the primary's faults, w
     server(`checked=${now}`, `called=${now - 200}`, 'caller=yes'),
   );
   expect(statusPage({ ...view, heartbeat })).toMatch(
-    /=== Heartbeat ===\nLast call: .* UTC \(3m 20s ago\), by pgraft-replica1\nCalls: stopped\n- one\n- two\n/,
+    /=== Heartbeat ===\nLast call: .* UTC \(3m 20s ago\), by pgraft-replica1\nCalls: none at present\n- one\n- two\n/,
   );
   expect(problemsOf({ ...view, heartbeat })).toEqual([]);
 });
