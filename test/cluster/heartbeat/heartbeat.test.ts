@@ -14,7 +14,7 @@ import { TwoSites } from '../sites/two-sites.js';
 import { Receiver } from './receiver.js';
 
 const minute = 60_000;
-vi.setConfig({ testTimeout: 25 * minute, hookTimeout: 10 * minute });
+vi.setConfig({ testTimeout: 30 * minute, hookTimeout: 10 * minute });
 
 const receiver = new Receiver();
 const [token, names] = [randomUUID(), ['primary', 'replica1', 'replica2']];
@@ -25,6 +25,8 @@ const calling = ({ prefix }: ClusterProject, path: string) => ({
 });
 const lastLine = (text: string) => text.split('\n').at(-1);
 const inTurn = { concurrent: false };
+/** The deploys of all stories share the processors. */
+const patient = { deadline: 10 * minute };
 
 let three: ClusterProject;
 let two: ClusterProject;
@@ -39,10 +41,6 @@ beforeAll(async () => {
   one = await ClusterProject.open({ nodes: 1, backup: true }, '-one');
   sites = await TwoSites.undeployed({ nodes: 1 });
   await receiver.open();
-  // its story is the longest, so it is deployed before the others take the processors
-  await one.mustStart();
-  await receiver.join(one.prefix);
-  await one.mustStart(calling(one, `/one/${token}`));
 });
 
 afterAll(async () => {
@@ -91,6 +89,9 @@ describe('one server', { concurrent: true }, () => {
   const path = `/one/${token}`;
 
   it('stops its calls while the archive takes no WAL, and resumes them', inTurn, async () => {
+    await one.mustStart({}, patient);
+    await receiver.join(one.prefix);
+    await one.mustStart(calling(one, path), patient);
     await receiver.first(path);
     // the store stays readable, so no other condition fails
     const allow = async (mode: string) =>
@@ -113,14 +114,14 @@ describe('three servers', { concurrent: true }, () => {
   const outputs: string[] = [];
 
   it('refuse the setting without a URL, and get it without being replaced', inTurn, async () => {
-    await three.mustStart();
+    await three.mustStart({}, patient);
     await receiver.join(three.prefix);
     const before = await ids();
     three.configure(context());
-    const refused = await three.start();
+    const refused = await three.start({}, patient);
     expect(refused.output).toContain('no server was changed: the URL of the heartbeat is not known');
     expect(refused.status).toBe(1);
-    outputs.push((await three.mustStart(withUrl())).output);
+    outputs.push((await three.mustStart(withUrl(), patient)).output);
     await receiver.first(path);
     expect(await ids()).toBe(before);
     const { output } = await three.npm('status');
@@ -132,7 +133,7 @@ describe('three servers', { concurrent: true }, () => {
     const before = (await ids()).split('\n');
     three.configure({ ...context(), maxCopyRate: 1000 });
     await expectCallsThrough(path, async () => {
-      await three.mustStart();
+      await three.mustStart({}, patient);
     });
     expect((await ids()).split('\n').filter((id) => before.includes(id))).toEqual([]);
   });
@@ -163,13 +164,13 @@ describe('three servers', { concurrent: true }, () => {
   });
 
   it('take a new URL, stay healthy while its receiver hangs, and delete it with the setting', inTurn, async () => {
-    await three.mustStart(withUrl(`/hangs/${token}`));
+    await three.mustStart(withUrl(`/hangs/${token}`), patient);
     const stopped = async () => (await heartbeatOf(three))?.stopped.join();
     const isTimeout = (text?: string) => text === 'the receiver has not answered within 10 s';
     await eventually('a timeout', stopped, isTimeout, 2 * minute, 5_000);
     expect((await three.npm('status')).status).toBe(0);
     three.configure({ backup: true, maxCopyRate: 1000 });
-    await three.mustStart(withUrl());
+    await three.mustStart(withUrl(), patient);
     expect(await holders()).toEqual([[], [], []]);
     expect(await heartbeatOf(three)).toBeUndefined();
   });
@@ -179,11 +180,11 @@ describe('two servers', { concurrent: true }, () => {
   const path = `/two/${token}`;
 
   it("stop while the standby's disk is nearly full, and resume; a restored copy makes no calls", inTurn, async () => {
-    await two.mustStart();
+    await two.mustStart({}, patient);
     await receiver.join(two.prefix);
     const standby = two.container((await two.primary()) === 'primary' ? 'replica1' : 'primary');
     await giveSmallDisk(standby);
-    await two.mustStart(calling(two, path));
+    await two.mustStart(calling(two, path), patient);
     await receiver.first(path);
     // 8 % stay, which is more than the reserve that would refuse writes
     const free = Number(await docker('exec', standby, 'df', '--output=avail', '-B1', volumeDirectory).then(lastLine));
@@ -193,7 +194,7 @@ describe('two servers', { concurrent: true }, () => {
 
     const copy = `${two.prefix}-copy`;
     const restore = ['scripts/run.mjs', 'restore', '--to', 'latest', '--as', copy];
-    const restored = await two.run('node', restore, { env: { ...calling(two, path), PGRAFT_NODES: '1' } });
+    const restored = await two.run('node', restore, { ...patient, env: { ...calling(two, path), PGRAFT_NODES: '1' } });
     expect(restored.status, restored.output).toBe(0);
     expect(restored.output).toContain(`cluster ${copy} makes no calls`);
     await receiver.join(copy);
