@@ -182,10 +182,12 @@ describe('two servers', { concurrent: true }, () => {
   it("stop while the standby's disk is nearly full, and resume; a restored copy makes no calls", inTurn, async () => {
     await two.mustStart({}, patient);
     await receiver.join(two.prefix);
-    const standby = two.container((await two.primary()) === 'primary' ? 'replica1' : 'primary');
+    const standby = two.container('replica1');
     await giveSmallDisk(standby);
     await two.mustStart(calling(two, path), patient);
-    await receiver.first(path);
+    // the restart has caused an election
+    if ((await two.primary()) === 'replica1') expect((await two.npm('switchover')).status).toBe(0);
+    await receiver.next(path);
     // 8 % stay, which is more than the reserve that would refuse writes
     const free = Number(await docker('exec', standby, 'df', '--output=avail', '-B1', volumeDirectory).then(lastLine));
     const filler = `${volumeDirectory}/filler`;
