@@ -11,6 +11,7 @@
 import { fileProblems } from '../../../cluster/declared-packages.js';
 import { isActive } from '../../../cluster/hosts.js';
 import { activeEngines } from '../../access/engines.js';
+import { ifMajority } from '../../access/server-records.js';
 import { requestedRestore } from '../backups/pending-restore.js';
 import { compareHeartbeat } from '../settings/heartbeat-url.js';
 import { findForeignFiles } from '../machines/package-files.js';
@@ -65,9 +66,13 @@ const table = [
     about: 'the URL of the heartbeat',
     concerns: ({ heartbeat }) => heartbeat !== undefined,
     needs: ['machines', 'servers'],
-    check: async ({ cluster, docker }) => ({
-      refusals: [(await compareHeartbeat(cluster, docker)).refusal ?? []].flat(),
-    }),
+    check: async ({ cluster, docker }) => {
+      // this deploy may be the one that brings the servers back
+      const compared = await ifMajority(compareHeartbeat(cluster, docker));
+      if (compared === undefined)
+        return { unchecked: ['Whether the servers have the URL of the heartbeat: no majority of them answers.'] };
+      return { refusals: [compared.refusal ?? []].flat() };
+    },
   },
   {
     name: 'postgres version',

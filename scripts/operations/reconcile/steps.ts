@@ -125,7 +125,11 @@ async function records({ cluster, hook, docker, report }: Run): Promise<void> {
 }
 
 async function heartbeat(run: Run): Promise<void> {
-  await applyHeartbeat(run.cluster, run);
+  await applyHeartbeat(run.cluster, run).catch((error: unknown) => {
+    // a mistake in a variable must not keep `start` from the repairs that follow
+    if (run.hook !== undefined || !isRefusal(error)) throw error;
+    run.report.note(`warning: ${error.message}`);
+  });
 }
 
 async function backups({ cluster, hook, site, docker, report }: Run): Promise<void> {

@@ -145,7 +145,8 @@ describe('a fault', () => {
   it.each<[string, object, string, number]>([
     ['pgraft-replica4 is down', { nodes: 5 }, `rm ${metricsOf('replica4')}`, 120],
     ['pgraft-replica3 is down', { nodes: 4, reportReplicas: [4] }, `rm ${metricsOf('replica3')}`, 120],
-    ['pgraft-replica1 does not stream', { nodes: 2 }, edit('primary', '.*replica1.*', ''), 600],
+    ['pgraft-replica1 does not stream', { nodes: 5 }, edit('primary', '.*replica1.*', ''), 600],
+    ['commits wait', { nodes: 2 }, edit('primary', '.*replica1.*', ''), 120],
     ['a failover is not safe', {}, edit('primary', 'safe 1', 'safe 0'), 120],
     ['the disk of pgraft-replica2 has less than 10 % left', {}, edit('replica2', 'bytes 100$', 'bytes 99'), 300],
     ['the disk of pgraft-replica2 is not known', {}, edit('replica2', '.*volume.*', ''), 300],
@@ -182,6 +183,20 @@ describe('a fault', () => {
     declare();
     const [cause, repair] = [edit('primary', 'safe 1', 'safe 0'), edit('primary', 'safe 0', 'safe 1')];
     expect(play([0, cause, 120, repair, 135])).toMatchObject({ calls: [0, 135], faults: [] });
+  });
+
+  it('stays while its server is silent for a round', () => {
+    declare({ nodes: 5 });
+    const fill = edit('replica2', 'bytes 100$', 'bytes 20');
+    const { calls, faults } = play([0, fill, 300, `rm ${metricsOf('replica2')}`, 315]);
+    expect({ calls, faults }).toEqual({ calls: [0], faults: [expect.stringContaining('the disk of pgraft-replica2')] });
+  });
+
+  it('is none in a report replica that finishes its queries before it streams again', () => {
+    declare({ nodes: 4, reportReplicas: [4] });
+    const serves = `echo 'pgraft_role{role="standby"} 1' >>${metricsOf('replica3')}`;
+    const stops = edit('replica3', 'standby"} 1', 'standby"} 0');
+    expect(play([0, serves, edit('primary', '.*replica3.*', ''), 900, stops, 1_500]).calls).toEqual([0, 900]);
   });
 
   it('keeps its age through a failover', () => {

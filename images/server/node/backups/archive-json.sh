@@ -117,8 +117,8 @@ url_to_call() {
 }
 
 # declared_servers: of the record `declaration`. Prints the number of voters and the backups' schedule or `off`, and then
-# a line for each server: its name, its container, and where the others reach its health port.
+# a line for each server: its name, its container, where the others reach its health port, and whether it votes.
 declared_servers() {
   read_json '.cluster | "\(.nodes | map(select(.reportReplica | not)) | length) \(.backup.schedule // "off")",
-    (.nodes[] | "\(.name) \(.container) \(if .address then "\(.address):\(.healthPort)" else "\(.hostname):8008" end)")'
+    (.nodes[] | "\(.name) \(.container) \(if .address then "\(.address):\(.healthPort)" else "\(.hostname):8008" end) \(.reportReplica | not)")'
 }

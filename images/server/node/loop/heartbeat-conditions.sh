@@ -23,32 +23,42 @@ declare -grA heartbeat_patience=(
 readonly least_free_percent=10 longest_wal_wait=600 oldest_backup_hours=26 longest_follow_lag=300
 
 declare -gA last_held=() # by alert and subject, in the milliseconds of `clock`
+declare -gA last_fault=() # by alert and subject: what had lasted too long when it was last judged
 
 # judge <alert> <subject> <1 if the condition holds, else 0> <the fault>: adds to the caller's `faults` what has lasted too long.
 judge() {
   local key="$1.$2" since
   since="${last_held[$key]:-}"
+  unset "last_fault[$key]"
   if (($3)); then
     last_held[$key]="$now"
   elif [[ -z "$since" ]] || ((now - since >= heartbeat_patience[$1] * 1000)); then
-    faults+=("$4")
+    faults+=("$4") last_fault[$key]="$4"
   fi
+}
+
+# recall_faults <name>: a server that is silent for a round keeps its faults, or one that crashes often would hide them.
+recall_faults() {
+  local key
+  for key in "${!last_fault[@]}"; do
+    [[ "$key" != *".$1" || "$key" == PgraftServerDown.* ]] || faults+=("${last_fault[$key]}")
+  done
 }
 
 # judge_cluster: sets the caller's `calling` to the name of the server that makes the calls, if there is one, and adds to
 # its `faults`.
 judge_cluster() {
-  local declared voters schedule name container value
+  local declared voters schedule name container value is_voter
   local -a names=()
-  local -A containers=() metrics=()
+  local -A containers=() votes=() metrics=()
   if ! declared="$(record_of declaration | declared_servers 2>/dev/null)"; then
     faults+=('the record of the declared servers cannot be read; npm start writes it again')
     return
   fi
   read -r voters schedule <<<"$declared"
   declared="${declared#*$'\n'}"
-  while read -r name container _; do
-    names+=("$name") containers[$name]="$container"
+  while read -r name container _ is_voter; do
+    names+=("$name") containers[$name]="$container" votes[$name]="$is_voter"
   done <<<"$declared"
   while read -r name value; do
     [[ -z "$name" ]] || metrics[$name]="$value"
@@ -62,9 +72,10 @@ judge_cluster() {
 # no password, so only plain names and whole numbers pass. Each server's lines are one short write, and so do not mix.
 read_metrics() {
   local name address
-  while read -r name _ address; do
+  while read -r name _ address _; do
     curl --disable --silent --fail --noproxy '*' --max-time 5 "http://$address/metrics" </dev/null | sed -nE "
       s/^pgraft_standby_lag_bytes\{standby=.([a-z0-9]+).\} .*/$name.streams_to_\1 1/p
+      s/^pgraft_role\{role=.standby.\} 1\$/$name.is_standby 1/p
       s/^pgraft_((writable|failover_safe|volume_|standby_cluster_)[a-z_]*) (0|[1-9][0-9]{0,17})\$/$name.\1 \3/p" &
   done
   wait
@@ -88,6 +99,7 @@ judge_servers() {
   for name in "${names[@]}"; do
     if ! answers "$name"; then
       judge PgraftServerDown "$name" 0 "${containers[$name]} is down, or does not answer at its health port"
+      recall_faults "$name"
       continue
     fi
     judge PgraftServerDown "$name" 1 ''
@@ -103,20 +115,29 @@ judge_servers() {
 
 # judge_members: with fewer than three voters there is no failover, and the cluster is at its safest while all servers stream.
 judge_members() {
-  local name streams
+  local name streams confirming=0
   calling="$(first_with writable 1)"
   if [[ -z "$calling" ]] || is_demoted; then
     calling=''
     faults+=('no server reports that it accepts writes')
     return
   fi
-  judge PgraftFailoverUnsafe cluster $((voters < 3 || ${metrics[$calling.failover_safe]:-0})) 'a failover is not safe'
   for name in "${names[@]}"; do
-    answers "$name" || continue
     streams="${metrics[$calling.streams_to_$name]:-0}"
     [[ "$name" != "$calling" ]] || streams=1
-    judge PgraftServerNotServing "$name" "$streams" "${containers[$name]} does not stream from the primary"
+    if [[ "${votes[$name]}" == true ]]; then
+      confirming=$((confirming + streams))
+    else
+      # After a change of the primary, a report replica streams again only when its queries have ended.
+      streams=$((streams || ${metrics[$name.is_standby]:-0}))
+    fi
+    ! answers "$name" || judge PgraftServerNotServing "$name" "$streams" "${containers[$name]} does not stream from the primary"
   done
+  if ((voters >= 3)); then
+    judge PgraftFailoverUnsafe cluster "${metrics[$calling.failover_safe]:-0}" 'a failover is not safe'
+  else
+    judge PgraftFailoverUnsafe cluster $((confirming == voters)) 'commits wait, because the only standby does not confirm them'
+  fi
   [[ "$calling" != "$PGRAFT_NAME" ]] || judge_archive
 }
 

@@ -88,7 +88,9 @@ describe("the servers' URL", () => {
     async (text) => {
       const { world, site } = await deployed();
       vi.stubEnv(heartbeat, text);
-      const error = await world.start(site).catch(messageOf);
+      // it does not keep `start` from its repairs
+      await world.start(site);
+      const error = await world.hook(site, 'version').catch(messageOf);
       expect(error).toContain(`${heartbeat} is not a URL`);
       expect(error).not.toContain('secret-token');
       expect(urlsOf(site)).toEqual([url, url, url]);
