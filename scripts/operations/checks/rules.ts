@@ -11,7 +11,9 @@
 import { fileProblems } from '../../../cluster/declared-packages.js';
 import { isActive } from '../../../cluster/hosts.js';
 import { activeEngines } from '../../access/engines.js';
+import { ifMajority } from '../../access/server-records.js';
 import { requestedRestore } from '../backups/pending-restore.js';
+import { compareHeartbeat } from '../settings/heartbeat-url.js';
 import { findForeignFiles } from '../machines/package-files.js';
 import { checkMachines } from '../machines/preflight.js';
 import { siteRefusal } from '../sites/rules.js';
@@ -58,6 +60,19 @@ const table = [
     concerns: ({ machines = [] }) => !machines.every(isActive),
     needs: ['machines', 'servers'],
     check: async ({ cluster, docker }) => ({ refusals: await markedRefusals(cluster, docker) }),
+  },
+  {
+    name: 'heartbeat',
+    about: 'the URL of the heartbeat',
+    concerns: ({ heartbeat }) => heartbeat !== undefined,
+    needs: ['machines', 'servers'],
+    check: async ({ cluster, docker }) => {
+      // this deploy may be the one that brings the servers back
+      const compared = await ifMajority(compareHeartbeat(cluster, docker));
+      if (compared === undefined)
+        return { unchecked: ['Whether the servers have the URL of the heartbeat: no majority of them answers.'] };
+      return { refusals: [compared.refusal ?? []].flat() };
+    },
   },
   {
     name: 'postgres version',

@@ -57,6 +57,7 @@ export const suites: readonly Suite[] = [
       'hosts/from-ci',
     ],
   },
+  { name: 'heartbeat', tests: ['cluster/heartbeat'] },
   { name: 'machines', tests: ['hosts/systemd'] },
   { name: 'drill', tests: ['cluster/drill', 'hosts/drill'] },
   { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
