@@ -8,7 +8,7 @@ import { logInAt, type Session } from '../../access/sql.js';
 import { systemClock, within, type Clock } from '../../lib/clock.js';
 import { codeOf, messageOf } from '../../lib/errors.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import { addressText, type AddressName } from './result.js';
+import { addressKinds, addressText, type AddressName } from './result.js';
 import type { Login } from './scratch.js';
 
 interface Port {
@@ -45,7 +45,7 @@ export function addressesOf({ containers, poolers = [] }: ClusterObjects, { engi
     ];
   });
   const all: Address[] = [{ kind: 'servers', ports: servers }, { kind: 'standbys', ports: servers }, ...ofPoolers];
-  return all.filter(({ ports }) => ports.length > 0);
+  return addressKinds.flatMap((kind) => all.filter((address) => address.kind === kind && address.ports.length > 0));
 }
 
 async function logIn({ engine, endpoint }: Port, { prefersTls, ...login }: ClientLogin, end?: AbortSignal) {

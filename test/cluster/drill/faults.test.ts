@@ -143,7 +143,7 @@ it('passes at every address, finds its rows in a restore, and removes only what 
   ]);
   const faults = result.steps.slice(0, 4);
   for (const { waits, acknowledged, missing } of faults) {
-    expect(waits.map(({ kind }) => kind).sort()).toEqual(['pool', 'read-pool', 'servers', 'session', 'standbys']);
+    expect(waits.map(({ kind }) => kind)).toEqual(['servers', 'session', 'pool', 'standbys', 'read-pool']);
     expect([Number(acknowledged) > 0, missing]).toEqual([true, 0]);
   }
   const [, hang] = faults;
