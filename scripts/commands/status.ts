@@ -4,15 +4,23 @@ import { openCommand } from '../lib/command-line.js';
 import { projectDirectory } from '../lib/paths.js';
 import { printStatus, watchStatus } from '../status/show-status.js';
 
+interface Options {
+  readonly json?: boolean;
+  readonly watch?: boolean;
+  readonly short?: boolean;
+}
+
 export const command = openCommand('status')
-  .description('Show containers, PostgreSQL, Raft, replication and health.')
-  .option('--json', 'print one JSON value')
-  .option('-w, --watch', 'keep showing it until Ctrl-C')
+  .description('Show whether the cluster is healthy, what its problems are, and what each server is doing.')
+  .option('--short', 'show only the verdict, the problems and a table with a row for each server')
+  .option('--json', 'print the full status as one JSON value')
+  .option('-w, --watch', 'refresh the status every second, until you press Ctrl-C')
   .addHelpText('after', '\nExit status: 0 healthy, 1 not healthy, 2 no cluster.');
 
 export async function run(): Promise<number> {
-  const { json = false, watch = false } = command.opts<{ json?: boolean; watch?: boolean }>();
+  const { json = false, watch = false, short = false } = command.opts<Options>();
   if (json && watch) command.error('error: --json and --watch exclude each other; give one of them');
+  if (json && short) command.error('error: --json and --short exclude each other; give one of them');
   const settings = loadSettings(projectDirectory);
-  return watch ? watchStatus(settings) : printStatus(settings, { json });
+  return watch ? watchStatus(settings, { short }) : printStatus(settings, { json, short });
 }

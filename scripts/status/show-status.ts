@@ -12,6 +12,7 @@ import { paintFor } from './format.js';
 import { readImageAges } from './image-ages.js';
 import { readStatus } from './read-status.js';
 import { openScreen } from './screen.js';
+import { shortStatus } from './short-status.js';
 import { statusJson, statusPage } from './status-page.js';
 import type { ClusterView } from '../access/view.js';
 
@@ -21,18 +22,26 @@ export interface Shown {
   readonly dockerProvider: NonNullable<ClusterView['provider']>;
 }
 
+interface Form {
+  /** @default false */
+  readonly json?: boolean;
+  /** Only the verdict, the problems and a row for each server. @default false */
+  readonly short?: boolean;
+}
+
 /** Milliseconds: the refresh interval of --watch. */
 const refreshEvery = 1_000;
 
 /** Prints the status. @returns the exit status: 0 healthy, 1 not healthy, 2 no cluster */
-export async function printStatus(shown: Shown, { json = false }: { json?: boolean } = {}): Promise<number> {
+export async function printStatus(shown: Shown, { json = false, short = false }: Form = {}): Promise<number> {
   return withLive(shown, async (live) => {
     const view = await readWithImages(live);
     if (view === undefined) {
       console.error(noClusterMessage(shown));
       return 2;
     }
-    console.log(json ? statusJson(view) : statusPage(view, paintFor(process.stdout)));
+    const page = short ? shortStatus : statusPage;
+    console.log(json ? statusJson(view) : page(view, paintFor(process.stdout)));
     return problemsOf(view).length === 0 ? 0 : 1;
   });
 }
@@ -43,7 +52,7 @@ export async function printStatus(shown: Shown, { json = false }: { json?: boole
  * @returns 0, since an interrupt is the normal way to exit
  * @throws UserError without a terminal
  */
-export async function watchStatus(shown: Shown): Promise<number> {
+export async function watchStatus(shown: Shown, { short = false }: Pick<Form, 'short'> = {}): Promise<number> {
   if (!process.stdout.isTTY) {
     throw new UserError(
       `--watch needs a terminal; in a script call ${commandName('status')} again and again, or with -- --json`,
@@ -67,6 +76,7 @@ export async function watchStatus(shown: Shown): Promise<number> {
 
   /** The verdict comes first, so it is visible even in a short window. */
   function watchPage(view: ClusterView): string {
+    if (short) return `${header()}\n\n${shortStatus(view, paint)}`;
     const problems = problemsOf(view).length;
     const word = problems === 0 ? paint.good('healthy') : paint.bad(`not healthy (${problems})`);
     return `${header()}  ${word}\n\n${statusPage(view, paint)}`;

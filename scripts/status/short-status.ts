@@ -1,0 +1,144 @@
+/** What `status --short` prints: the verdict, the problems, and a table with a row for each server. Pure. */
+import { commandName } from '../../base/commands.mjs';
+import { isLost } from '../../cluster/hosts.js';
+import {
+  isReportReplica,
+  primaryOf,
+  streamOf,
+  whyBusy,
+  type ClusterView,
+  type MachineView,
+  type NodeView,
+} from '../access/view.js';
+import { terminalLine } from '../lib/terminal-text.js';
+import { failoverSafety, failoverSentence } from './failover.js';
+import { escaping, plain, sizeText, type Paint } from './format.js';
+import { healthSentence, problemOf, problemsOf, quorumOf, votersOf } from './health.js';
+import { remarksOf } from './remarks.js';
+import { durationText, followFactsOf, standbyOf } from './standby.js';
+
+const unknown = 'not known';
+const none = '-';
+
+/** The text has no final line feed. */
+export function shortStatus(view: ClusterView, colours: Paint = plain): string {
+  const paint = escaping(colours);
+  const problems = problemsOf(view);
+  const verdict = `Cluster ${view.prefix} is ${verdictOf(view)}`;
+  const findings =
+    problems.length === 0
+      ? [paint.good(verdict), ...failoverWarning(view).map(paint.notable)]
+      : [verdict, ...problems.map((problem) => `- ${problem}`)].map(paint.bad);
+  const blocks = [findings, serverTable(view, paint), omittedWarnings(view).map(paint.notable)];
+  return blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
+}
+
+/** A machine that this computer cannot reach may still serve, so its silence does not prove that writes wait. */
+function verdictOf(view: ClusterView): string {
+  const { up, voters, needed } = quorumOf(view);
+  const unasked = view.nodes.filter(
+    (node) => node.unreachable === true && !isMarkedLost(view, node) && votersOf(view).includes(node.id),
+  );
+  if (standbyOf(view) !== undefined || up >= needed || up + unasked.length < needed) return healthSentence(view);
+  const primary = primaryOf(view);
+  const writes = primary ? `${primary.container} accepts writes` : 'whether the cluster accepts writes is not known';
+  return `not healthy: ${up} of ${voters} servers ${up === 1 ? 'answers' : 'answer'}, and ${writes}`;
+}
+
+/** A cluster is healthy also while its failover is paused, and the verdict alone would say that a server may fail. */
+function failoverWarning(view: ClusterView): string[] {
+  if (standbyOf(view) !== undefined || quorumOf(view).spare === 0 || failoverSafety(view).safe) return [];
+  return [`Failover safe now: ${failoverSentence(view)}`];
+}
+
+function omittedWarnings(view: ClusterView): string[] {
+  const { length } = remarksOf(view);
+  if (length === 0) return [];
+  return [`${commandName('status')} also shows ${length === 1 ? '1 warning' : `${length} warnings`}.`];
+}
+
+function serverTable(view: ClusterView, paint: Paint): string[] {
+  const machine = (cell: string) => (view.machines === undefined ? [] : [cell]);
+  const heading = ['SERVER', ...machine('MACHINE'), 'ROLE', 'STATE', 'LAG'];
+  const rows = view.nodes.map((node) =>
+    [
+      node.container,
+      ...machine(machineOf(view, node)?.ssh ?? unknown),
+      roleOf(view, node),
+      stateOf(view, node),
+      lagOf(view, node),
+    ].map(terminalLine),
+  );
+  const widths = heading.map((_, column) => Math.max(...[heading, ...rows].map((row) => row[column]?.length ?? 0)));
+  const line = (cells: readonly string[]) =>
+    cells
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join('  ')
+      .trimEnd();
+  // problemOf() judges a member of a Raft group, which the servers of a standby cluster are not
+  const isFaulty = ({ id }: NodeView) => standbyOf(view) === undefined && problemOf(view, id) !== undefined;
+  return [
+    paint.heading(line(heading)),
+    ...view.nodes.map((node, index) => (isFaulty(node) ? paint.bad : plain.bad)(line(rows[index] ?? []))),
+  ];
+}
+
+function machineOf({ machines }: ClusterView, { id }: NodeView): MachineView | undefined {
+  return machines?.find((machine) => machine.id === id);
+}
+
+function isMarkedLost(view: ClusterView, node: NodeView): boolean {
+  const machine = machineOf(view, node);
+  return machine !== undefined && isLost(machine);
+}
+
+/** The role that the server reports now. Its name tells nothing, because any server can become the primary. */
+function roleOf(view: ClusterView, node: NodeView): string {
+  const { postgres, raft, entryPoint } = node;
+  const state = entryPoint?.asked === true ? entryPoint.state : undefined;
+  if (state?.fenced_by !== undefined) return 'fenced';
+  if (state?.site === 'demoted' || state?.site === 'promoting') return state.site;
+  if (!postgres.accepting) return node.unreachable === true || postgres.busy === true ? unknown : none;
+  const role = raft.available ? raft.role : postgres.inRecovery ? 'standby' : 'primary';
+  return role === 'standby' && isReportReplica(view, node.id) ? 'report replica' : role;
+}
+
+function stateOf(view: ClusterView, node: NodeView): string {
+  const { postgres, raft } = node;
+  if (whyBusy(node) !== undefined) return 'busy';
+  if (!postgres.accepting) return whyNotServing(view, node);
+  const primary = primaryOf(view);
+  if (primary?.id === node.id) return 'accepts writes';
+  if (!postgres.inRecovery) return raft.available && raft.writable ? 'deposed' : 'refuses commits';
+  const facts = followFactsOf(node);
+  if (facts?.paused !== undefined) return 'replay paused';
+  if (facts?.problem !== undefined) return 'gets no new WAL';
+  // only the primary tells who streams from it
+  if (primary === undefined) return 'accepts reads';
+  const stream = streamOf(primary, node);
+  if (stream === undefined) return whyBusy(primary) === undefined ? 'not streaming' : 'accepts reads';
+  return stream.incomplete === true || stream.state === 'catchup' ? 'catching up' : stream.state;
+}
+
+function whyNotServing(view: ClusterView, node: NodeView): string {
+  const { docker, entryPoint } = node;
+  if (node.unreachable === true) return isMarkedLost(view, node) ? 'machine marked lost' : 'machine does not answer';
+  if (docker.status === 'missing') return 'no container';
+  if (docker.status !== 'running') return ['exited', 'created'].includes(docker.status) ? 'stopped' : docker.status;
+  if (!docker.onNetwork) return 'cut off from the network';
+  if (entryPoint?.asked !== true || entryPoint.state.phase === 'running') return 'does not answer';
+  return entryPoint.state.phase === 'refused' ? 'refuses to start' : entryPoint.state.phase;
+}
+
+/** A standby lags behind its primary by bytes of WAL, and a standby cluster behind its source's archive by time. */
+function lagOf(view: ClusterView, node: NodeView): string {
+  const { postgres } = node;
+  if (!postgres.accepting) return node.unreachable === true || postgres.busy === true ? unknown : none;
+  if (!postgres.inRecovery) return none;
+  const seconds = followFactsOf(node)?.lag;
+  if (seconds !== undefined) return durationText(seconds);
+  const primary = primaryOf(view);
+  const stream = primary && streamOf(primary, node);
+  if (primary === undefined || stream === undefined) return unknown;
+  return `${whyBusy(primary) === undefined ? '' : 'at least '}${sizeText(stream.replayLagBytes)}`;
+}
