@@ -14,11 +14,13 @@ import { isInstalled, programDirectory, projectDirectory } from './base/director
 import { withLock } from './base/lock.mjs';
 import { hasOwnApp } from './base/own-app.mjs';
 import { programVersion } from './base/version.mjs';
-import { readClusterFlags, usage } from './scripts/lib/cluster-flags.mjs';
+import { readClusterFlags, usage, withHelpAsFlag } from './scripts/lib/cluster-flags.mjs';
 import { launch, reportingMistakes } from './scripts/lib/launch.mjs';
 import { readStartFlags, startUsage } from './scripts/lib/start-flags.mjs';
 
-const args = process.argv.slice(2);
+const args = withHelpAsFlag(process.argv.slice(2));
+// scripts/cli.ts reads them from there
+process.argv.splice(2, Infinity, ...args);
 const [first = ''] = args;
 const setupLock = join(projectDirectory, '.pgraft', 'setup.lock');
 const note = (/** @type {string} */ line) => console.error(line);
@@ -33,10 +35,12 @@ async function prepareFor(command) {
   expectCommand(command);
   if (command === 'start') return prepareForStart();
   // a user's own app brings its providers, and any other argument is a mistake or asks for help
-  const deploys = command === 'deploy' && args.slice(1).every((arg) => arg === '--allow-dangerous');
+  const deploys =
+    command === 'deploy' && args.slice(1).every((arg) => ['--allow-dangerous', '--verbose'].includes(arg));
   if (deploys && !hasOwnApp(projectDirectory)) return runSetup(1);
   if (!isInstalled) await installPackages();
-  if (['plan', 'deploy', 'destroy', 'adopt', 'restore'].includes(command)) await renewProvider();
+  const asksForHelp = args.includes('--help') || args.includes('-h');
+  if (!asksForHelp && ['plan', 'deploy', 'destroy', 'adopt', 'restore'].includes(command)) await renewProvider();
   return true;
 }
 

@@ -2,41 +2,83 @@
 import { isInstalled } from './directories.mjs';
 import { SetupError } from './setup-error.mjs';
 
-/** Descriptions by name. `scripts/commands/<name>.ts` implements each command. */
-export const commands = {
-  start: 'start stopped servers and repair the cluster; also create or deploy a standalone one',
-  status: 'containers, roles, Raft, lag, and what is wrong',
-  url: 'the URL that connects to the writable server',
-  psql: "the superuser's psql on the writable server",
-  logs: "the servers' logs, merged in time",
-  targets: 'what Prometheus has to scrape',
-  plan: 'what a deploy would change, changing nothing',
-  deploy: 'plan, review, and deploy unless that is Dangerous',
+const deploying = {
+  plan: 'show what a deploy would do to the cluster, and change nothing',
+  deploy: 'review your change, and then create or change the cluster',
+  start: 'start stopped servers and repair the cluster; a standalone cluster is also deployed',
+  'update-postgres': 'look for updates of PostgreSQL and the other packages, and say how to deploy them',
+  destroy: 'remove a standalone cluster with all its data; for your own stack, use Terraform',
+};
+
+const watching = {
+  status: "show whether the cluster is healthy, and each server's role and lag",
+  url: 'print the URL with which an application connects',
+  psql: 'open psql on the primary, as the superuser',
+  logs: "show the servers' logs, in the order of time",
+  targets: 'print the addresses from which Prometheus collects the metrics',
+};
+
+const maintaining = {
   switchover: 'make another server the primary',
-  maintain: 'take one server, or each in turn, out of service for a command or a reboot',
+  maintain: 'stop one server, or each in turn, while you run a command or reboot its machine',
+  drill: 'make a switchover under writes; with --faults, test the cluster by killing and hanging its servers',
   verify: 'check that all servers hold the same, intact data',
   reinit: "replace a standby's data with a copy of the primary's",
-  drill: 'time a planned change of the primary, without killing a server',
-  backup: 'make a backup now, or rehearse a restore',
-  backups: 'the backups that there are, and the moments that can be restored',
-  restore: 'one database or a cluster from a backup, beside this one or in place of a lost one',
-  follow: "give a standby cluster its source's newest archive",
-  promote: 'have a standby cluster accept writes in place of its source',
-  'rotate-key': 'change the key that the servers prove to each other',
-  'rotate-password': 'give a role a new generated password',
-  'rotate-tls': "replace the cluster's TLS certificate and its key",
-  'update-postgres': 'find newer releases of PostgreSQL and the other packages, and say how to deploy them',
-  recover: 'the last resort, when no majority can come back',
-  adopt: 'take over a running cluster whose Terraform state is lost',
-  destroy: 'remove a standalone cluster with all its data',
+};
+
+const backingUp = {
+  backup: 'make a backup now, or test that the backups can be restored',
+  backups: 'list the backups, and the times to which you can restore',
+  restore: 'restore one database or a whole cluster from the backups',
+};
+
+const rotating = {
+  'rotate-password': 'give a database role a new, generated password',
+  'rotate-tls': "replace the cluster's TLS certificate and its private key",
+  'rotate-key': 'replace the key with which the servers authenticate each other',
+};
+
+const standingBy = {
+  follow: 'make a standby cluster replay the newest backups of the cluster that it copies',
+  promote: 'make a standby cluster accept writes, in place of the cluster that it copies',
+};
+
+const recovering = {
+  recover: 'rebuild the cluster from one server, when a majority of the servers is lost for good',
+  adopt: 'rebuild a lost Terraform state from the running cluster',
+};
+
+/** The headings of the help. Each command is in one group. */
+const groups = {
+  'Create and change a cluster': deploying,
+  'Connect to it and watch it': watching,
+  'Maintain and test the servers': maintaining,
+  'Back up and restore': backingUp,
+  'Replace a secret': rotating,
+  'Keep a standby cluster at a second site': standingBy,
+  'Recover from a loss': recovering,
+};
+
+/** Descriptions by name. `scripts/commands/<name>.ts` implements each command. */
+export const commands = {
+  ...deploying,
+  ...watching,
+  ...maintaining,
+  ...backingUp,
+  ...rotating,
+  ...standingBy,
+  ...recovering,
 };
 
 const width = Math.max(...Object.keys(commands).map((name) => name.length));
 
-/** One line of help per command. */
-export const commandList = Object.entries(commands)
-  .map(([name, does]) => `  ${name.padEnd(width)}  ${does}`)
-  .join('\n');
+/** The commands by task, with one line of help for each. */
+export const commandList = Object.entries(groups)
+  .map(([task, group]) => {
+    const lines = Object.entries(group).map(([name, does]) => `  ${name.padEnd(width)}  ${does}`);
+    return [`${task}:`, ...lines].join('\n');
+  })
+  .join('\n\n');
 
 /**
  * @param {string} name

@@ -18,9 +18,13 @@ import { openDocker } from '../access/docker.js';
 
 export const command = openCommand('adopt')
   .description(
-    `Adopt a running cluster into this ${projectNoun}, or into a stack of your own app, when its Terraform state was lost, is old or is in another ${projectNoun}. No container and no data is changed.`,
+    `Rebuild the Terraform state from a running cluster. Use this if the state is lost, is outdated, or is in another ${projectNoun}. No container and no data is changed.`,
   )
-  .option('--stack <name>', 'the stack of your own app, if several have a cluster');
+  .option('--stack <name>', 'add the cluster to this stack of your CDKTF app, if several stacks have a cluster')
+  .addHelpText(
+    'after',
+    '\nIn your own app, first make sure that no other stack has the cluster. See docs/reference/commands.md.',
+  );
 
 export async function run(): Promise<number> {
   const { stack } = command.opts<{ readonly stack?: string }>();

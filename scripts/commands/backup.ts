@@ -25,28 +25,30 @@ import { withLive, type Live } from '../access/open.js';
 export const command = openCommand('backup')
   .description('Make a backup now, in addition to the scheduled ones.')
   .option('--full', 'make a full backup instead of an incremental one')
-  .option('--rehearse', 'only restore the newest backup into a temporary container and check it')
+  .option('--rehearse', 'make no backup, but restore the newest one into a temporary container and check it')
   .addOption(
-    new Option('--verify', 'only read all backups and WAL, and report what is missing or damaged').conflicts([
-      'full',
-      'rehearse',
-    ]),
+    new Option(
+      '--verify',
+      'make no backup, but read all backups and WAL, and report what is missing or damaged',
+    ).conflicts(['full', 'rehearse']),
   )
   .addOption(
     new Option(
       '--new-archive',
-      'close the archive, as when it is lost, and back up to a new one in the same store',
+      'begin a new archive in the same backup store, for example because the present archive is lost',
     ).conflicts(['rehearse', 'verify']),
   )
   .addOption(
     new Option(
       '--new-s3-keys',
-      'only try PGRAFT_S3_KEY and PGRAFT_S3_SECRET on the store, and give them to the servers',
+      'make no backup, but check the keys in PGRAFT_S3_KEY and PGRAFT_S3_SECRET, and give them to the servers',
     ).conflicts(['full', 'rehearse', 'verify', 'newArchive']),
   )
   .addHelpText(
     'after',
-    '\nThe primary makes it, after one that is running, and keeps serving. Backups must be enabled: see docs/guide/backups.md.',
+    `
+The primary makes the backup, and keeps serving meanwhile. If another backup is running, this one waits for its end.
+The cluster needs the setting "backup". Its backups and its WAL form an archive. See docs/guide/backups.md.`,
   );
 
 export async function run(): Promise<number> {

@@ -37,9 +37,9 @@ interface Options {
 }
 
 export const command = openCommand('backups')
-  .description('List the backups and the time ranges that can be restored.')
-  .option('--json', 'print one JSON value')
-  .option('--from <archive>', 'list an older archive');
+  .description('List the backups, and the ranges of time to which you can restore.')
+  .option('--json', 'print the list as one JSON value')
+  .option('--from <archive>', 'list the backups in this older archive, instead of those in the present one');
 
 export async function run(): Promise<number> {
   const { json = false, from } = command.opts<Options>();

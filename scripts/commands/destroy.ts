@@ -17,9 +17,15 @@ interface Options {
 }
 
 export const command = openCommand('destroy')
-  .description('Remove the cluster: containers, network and volumes with all data.')
-  .option('-y, --yes', 'do not ask')
-  .option('--auto-approve', 'the same as --yes');
+  .description('Remove a standalone cluster: its containers, its network, and its volumes with all data.')
+  .option('-y, --yes', 'do not ask for confirmation')
+  .option('--auto-approve', 'the same as --yes')
+  .addHelpText(
+    'after',
+    `
+A standalone cluster is one that you run without a CDKTF app. This command never removes a cluster of your own stack.
+Use cdktf destroy or terraform destroy for that.`,
+  );
 
 export async function run(): Promise<number> {
   const begin = performance.now();

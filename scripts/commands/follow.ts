@@ -9,16 +9,19 @@ import { statusPage } from '../status/status-page.js';
 
 export const command = openCommand('follow')
   .description(
-    'Give the cluster the key, the passwords and the CA of the newest archive of standbyOf, and have it follow that.',
+    "Make this standby cluster replay the newest backup archive of its source, which is the cluster that the setting standbyOf names. The standby cluster also takes that archive's key, passwords and certificate authority.",
   )
-  .option('--again', 'restore the data although it is of that archive')
-  .option('--archive <name>', 'this archive in place of the newest')
-  .option('--allow-dangerous', 'also replace data that the source may lack')
+  .option('--again', 'restore the data again, even if it already comes from that archive')
+  .option('--archive <name>', 'follow this archive instead of the newest one')
+  .option('--allow-dangerous', "replace this cluster's data even if it may have commits that the source lacks")
   .addHelpText(
     'after',
-    '\nThe servers restore a backup, and serve no reads meanwhile, if the archive is another, the cluster was demoted, or a\n' +
-      'failover of the source has abandoned WAL that they replayed. If interrupted, run it again.\n' +
-      '\nExit status: 0 it follows, 3 stopped at Dangerous, 1 error.',
+    `
+The servers first restore a backup if the archive is not the one that they followed, if this cluster was demoted, or
+if a failover of the source has abandoned WAL that they had replayed. They serve no reads during that restore.
+If the command is interrupted, run it again. See docs/guide/sites.md.
+
+Exit status: 0 the cluster follows its source, 3 stopped because data could be lost, 1 error.`,
   );
 
 export async function run(): Promise<number> {

@@ -17,10 +17,10 @@ import { pickNode } from '../access/view.js';
 const mergeWindow = 250;
 
 export const command = openCommand('logs')
-  .description('Show the output of the servers (PostgreSQL, Raft and the entry point) in time order.')
-  .argument('[node]', 'name, container or id of one server', serverArgument)
+  .description('Show the logs of all servers, or of one server, in the order of time.')
+  .argument('[server]', 'show only the server with this name (replica1), container or id', serverArgument)
   .option('-f, --follow', 'keep printing new lines')
-  .option('-n, --tail <lines>', 'only the last lines of each server', wholeNumber);
+  .option('-n, --tail <lines>', 'show only this many of the last lines of each server', wholeNumber);
 
 export async function run(): Promise<number> {
   const { follow = false, tail } = command.opts<{ follow?: boolean; tail?: number }>();

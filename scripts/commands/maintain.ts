@@ -29,30 +29,42 @@ const runProgram: RunCommand = async ([program = '', ...args], environment) => {
 };
 
 export const command = openCommand('maintain')
-  .description('Take one server out of service, or each in turn, run a command, and bring the server back.')
-  .usage('[--force] [--reboot] (<node> | --all) [-- command]')
-  .argument('[node]', 'name, container or id of the server')
-  .argument('[command...]', 'what to run on this machine while its container is stopped; without it, it is restarted')
-  .option('--all', 'every server, one after the other and the primary last; it stops at the first command that fails')
-  .option('--reboot', "with hosts: reboot the server's machine after the command, and wait for its new boot")
-  .option('--force', 'end the long transactions of the pool that keep a leader from switching over, and name them')
+  .description('Stop one server, or each server in turn, run a command of yours, and start the server again.')
+  .usage('[--force] [--reboot] (<server> | --all) [-- command]')
+  .argument('[server]', "the server's name (replica1), container or id")
+  .argument(
+    '[command...]',
+    'what to run on your computer while the server is stopped; without it, the server is only restarted',
+  )
+  .option('--all', 'maintain all servers, one after the other and the primary last; stop if your command fails')
+  .option(
+    '--reboot',
+    "also reboot the server's machine after your command, and wait for it; this needs the setting hosts",
+  )
+  .option(
+    '--force',
+    'if long transactions through the pool keep the primary from switching over, end them and name them',
+  )
   .addHelpText(
     'after',
     `
-It refuses if writes would stop. A leader switches over first. The command gets
+If the server is the primary, another server takes over first. The server is not stopped if writes would stop with it.
+Take the server out of any pooler of your own beforehand, because direct sessions go on until the server stops.
 
-  MAINTAIN_NODE       its name (replica1)
+Your command runs without a shell, so use sh -c if you need one. It gets these variables:
+
+  MAINTAIN_NODE       the server's name (replica1)
   MAINTAIN_ID         its id (2)
-  MAINTAIN_CONTAINER  its container (pgraft-replica1), which is stopped and may be started
+  MAINTAIN_CONTAINER  its container (pgraft-replica1), which is stopped, and which your command may start
   MAINTAIN_VOLUME     the volume with its data
   MAINTAIN_CLUSTER    the prefix of the cluster (pgraft)
-  MAINTAIN_MACHINE    with hosts, its machine for ssh and docker -H (ssh://root@10.0.0.2)
+  MAINTAIN_MACHINE    with the setting hosts, its machine for ssh and docker -H (ssh://root@10.0.0.2)
 
-and no shell; give one where it is needed. Whatever the command does, and also after Ctrl-C, the server is started again; the exit
-status is the command's. Take the server out of your connection poolers before: this ends no session until the server stops.
+The server is started again even if your command fails, or if you press Ctrl-C. If your command fails, maintain exits
+with the status of your command.
 
 Example: ${commandName('maintain')} replica1 -- sh -c 'docker run --rm --volumes-from $MAINTAIN_CONTAINER alpine du -sh ${volumeDirectory}'
-Patch day: ${commandName('maintain', '--all --reboot')} -- sh -c 'ssh $MAINTAIN_MACHINE "apt-get update && apt-get -y upgrade"'`,
+To patch all machines: ${commandName('maintain', '--all --reboot')} -- sh -c 'ssh $MAINTAIN_MACHINE "apt-get update && apt-get -y upgrade"'`,
   )
   .passThroughOptions();
 
@@ -114,12 +126,14 @@ function readArguments(): Flags & { readonly node: string | undefined; readonly 
   const node = chosen.all ? undefined : words.shift();
   // commander passes on all that follows the server
   for (let flag; (flag = flags.find((name) => words[0] === `--${name}`)); words.shift()) chosen[flag] = true;
-  if (node === undefined && !chosen.all) command.error("error: missing required argument 'node', or --all");
+  if (node === undefined && !chosen.all) command.error("error: missing required argument 'server', or --all");
   if (node !== undefined && chosen.all) command.error(`error: --all is every server; leave out it or '${node}'`);
   try {
     if (node !== undefined) serverArgument(node);
   } catch (error) {
-    command.error(`error: command-argument value '${node ?? ''}' is invalid for argument 'node'. ${messageOf(error)}`);
+    command.error(
+      `error: command-argument value '${node ?? ''}' is invalid for argument 'server'. ${messageOf(error)}`,
+    );
   }
   // npm takes the first -- away, and leaves a second one
   return { ...chosen, node, given: words[0] === '--' ? words.slice(1) : words };

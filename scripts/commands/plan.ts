@@ -33,16 +33,26 @@ interface Options {
 const longestError = 2_000;
 
 export const command = openCommand('plan')
-  .description('Show what a deploy would do to the cluster, and change nothing.')
-  .option('--json', 'print one JSON value')
-  .option('--stack <name>', 'only this stack of your own app, in place of all that have a cluster')
-  .option('--state-only', 'in your own app: ask no machine, as in a pull request; the verdict is never Safe')
-  .option('--from <file>', 'review the plan of a stack of your own: what terraform show -json has printed of it')
-  .option('--markdown <file>', 'write a comment for a pull request to this file')
+  .description(
+    'Show what a deploy would do to the cluster: whether the data is kept, how long writes wait, and how many servers may fail. This review changes nothing.',
+  )
+  .option('--json', 'print the review as one JSON value')
+  .option('--stack <name>', 'review only this stack of your CDKTF app, instead of all stacks that have a cluster')
+  .option(
+    '--state-only',
+    'compare your CDKTF app only with the Terraform state, and contact no machine, as in a pull request; the verdict is then never Safe',
+  )
+  .option(
+    '--from <file>',
+    'review a Terraform plan that you have made; the file has the output of terraform show -json',
+  )
+  .option('--markdown <file>', 'also write the review to this file, as a comment for a pull request')
   .addHelpText(
     'after',
-    '\nExit status: 0 no change, 2 changes, 3 dangerous changes, 1 error. It works while the cluster is stopped or out of reach,\n' +
-      'and says what it then cannot know.',
+    `
+If the cluster is stopped or out of reach, the review says what it could not check. See docs/reference/plan.md.
+
+Exit status: 0 no change, 2 changes, 3 Dangerous changes, 1 error.`,
   );
 
 export async function run(): Promise<number> {

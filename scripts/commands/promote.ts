@@ -21,18 +21,35 @@ interface Options {
 }
 
 export const command = openCommand('promote')
-  .description('Demote the source of this standby cluster, and have this one accept writes. No commit is lost.')
-  .option('--source-directory <path>', "the source's app or checkout, if this project does not declare it")
-  .option('--undo', 'take an interrupted promotion back, unless this cluster has accepted it')
-  .option('--force', 'without the source, which may go on accepting writes; what it has not archived is lost')
-  .option('--to <time>', 'with --force: leave out the commits after that time, as a delayed copy can')
-  .option('--allow-partial', 'with --force: also if the archive cannot be read to its end')
-  .option('--fence', 'with --force, also afterwards: have the source stop when it reads that in the backup store')
-  .option('--unfence', 'for a cluster that was fenced by mistake: have it accept writes again')
+  .description(
+    'Make this standby cluster accept writes in place of its source, which is the cluster that it copies. The source stops accepting writes first, so no commit is lost unless you give --force.',
+  )
+  .option(
+    '--source-directory <path>',
+    "the directory of the source's app or checkout, if this project does not declare the source",
+  )
+  .option('--undo', 'take back an interrupted promotion, unless this cluster has already accepted it')
+  .option(
+    '--force',
+    'promote without reaching the source; the source may go on accepting writes, and the commits that it has not archived are lost',
+  )
+  .option(
+    '--to <time>',
+    'with --force: leave out the commits after this time, if this cluster has not replayed them yet',
+  )
+  .option('--allow-partial', "with --force: promote even if the source's archive cannot be read to its end")
+  .option(
+    '--fence',
+    "with --force: put a file into the backup store that tells the source's servers to stop; this also works after the promotion",
+  )
+  .option('--unfence', 'make a cluster that was stopped with --fence by mistake accept writes again')
   .addHelpText(
     'after',
-    `\nWrites pause for some seconds, and clients must then connect to this cluster. If interrupted, run it again.\n` +
-      `\nExample: ${commandName('promote', '--force', '--to', "'2026-12-01 09:29:00 UTC'")}`,
+    `
+Writes pause for some seconds, and clients must then connect to this cluster. If the command is interrupted, run it
+again. See docs/guide/sites.md.
+
+Example: ${commandName('promote', '--force', '--to', "'2026-12-01 09:29:00 UTC'")}`,
   );
 
 export async function run(): Promise<number> {

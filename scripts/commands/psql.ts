@@ -14,9 +14,9 @@ import { runIn } from '../access/image/client.js';
 import { postgresCommands } from '../access/ask-server.js';
 
 export const command = openCommand('psql')
-  .description('Open psql on a server, by default the one that accepts writes.')
-  .usage('[node] [-- psql arguments]')
-  .argument('[node]', 'name, container or id of the server')
+  .description('Open psql as the superuser, on the primary or on the server that you name.')
+  .usage('[server] [-- psql arguments]')
+  .argument('[server]', "the server's name (replica1), container or id")
   .argument('[psql...]', 'arguments for psql, after --')
   .addHelpText('after', `\nExample: ${commandName('psql', 'replica1')} -- -c "select pg_is_in_recovery()"`);
 

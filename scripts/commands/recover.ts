@@ -27,17 +27,19 @@ import { shareSettings } from '../operations/recovery/share-settings.js';
 
 export const command = openCommand('recover')
   .description(
-    'The last resort, when no majority of the Raft group can come back: recover from the server with the newest data.',
+    'Rebuild the cluster from the server with the newest data. This is the last resort, when a majority of the servers is lost for good.',
   )
   .argument(
-    '[node]',
-    'name, container or id of that server; without it, only list the data of each server',
+    '[server]',
+    "that server's name (replica1), container or id; without it, the command only shows how new each server's data is",
     serverArgument,
   )
   .option('--dry-run', 'show what would be done, and change nothing')
   .addHelpText(
     'after',
-    '\nData that only the lost servers had is gone. It refuses while a majority exists. If interrupted, run it again.',
+    `
+Commits that only the lost servers had are gone afterwards. The command refuses while a majority of the servers still
+has its data. If it is interrupted, run it again. See docs/reference/commands.md.`,
   );
 
 export async function run(): Promise<number> {

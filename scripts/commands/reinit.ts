@@ -5,18 +5,21 @@ import { changeCluster } from '../operations/entry/change-cluster.js';
 import { reinit } from '../operations/members/reinit.js';
 
 export const command = openCommand('reinit')
-  .description("Replace a standby's data with a copy of the primary's, and wait until it streams and votes again.")
-  .argument('<node>', 'name, container or id of the server', serverArgument)
-  .option('--in-place', 'if both do not fit, remove the old data first, even if the primary then holds the only copy')
+  .description("Replace a standby's data with a copy of the primary's, and wait until the standby is back in service.")
+  .argument('<server>', "the standby's name (replica1), container or id", serverArgument)
+  .option(
+    '--in-place',
+    'if the copy does not fit beside the old data, remove the old data first, even if only the primary then has some commits',
+  )
   .addHelpText(
     'after',
     `
-Rows that only this server has are lost. It refuses for the primary, and unless the other servers are a majority. After
-Ctrl-C the server goes on by itself.
+Rows that only this server has are lost. The command refuses if the server is the primary, or if the other servers
+are not a majority. After Ctrl-C, the server goes on copying by itself.
 
-A copy that does not fit beside the old data takes its place, as long as another standby has every commit. Otherwise
-that takes --in-place: if the primary's disk is lost during the copy, so are commits. A server that waits for this
-option keeps its vote, so it needs no majority of others.
+If the copy does not fit beside the old data, the old data is removed first, provided that another standby has every
+commit. Otherwise the server waits until you give --in-place, and the others then need not be a majority. With
+--in-place, commits are lost if the primary's disk is lost during the copy.
 
 Example: ${commandName('reinit', 'replica1')}`,
   );

@@ -47,29 +47,31 @@ interface Options {
 
 export const command = openCommand('restore')
   .description(
-    'Bring back one database, make a new cluster from a backup, or bring back a lost one. No data is overwritten.',
+    'Restore one database into the running cluster, or restore a whole cluster from the backups. No data is overwritten.',
   )
   .requiredOption(
     '--to <moment>',
-    'latest, a time (2026-12-21 18:00:00, 10 minutes ago), the name of a backup, or that of a restore point',
+    'the moment to restore: latest, a time (2026-12-21 18:00:00, 10 minutes ago), or the name of a backup or a restore point',
   )
   .option('--database <name>', 'restore only this database, into the running cluster')
-  .option('--into <name>', 'with --database: name of the copy')
+  .option('--into <name>', 'with --database: the name of the new database that gets the restored data')
   .addOption(
-    new Option('--as <prefix>', "name of the new cluster; the cluster's own if it has no data any more").conflicts([
-      'database',
-      'into',
-    ]),
+    new Option(
+      '--as <prefix>',
+      "restore a whole cluster under this name; give the cluster's own name if it has lost all its data",
+    ).conflicts(['database', 'into']),
   )
-  .option('--from <archive>', `an older archive, as ${commandName('backups')} names it`)
+  .option('--from <archive>', `restore from this older archive; ${commandName('backups')} lists the archives`)
   .option('--allow-partial', 'if WAL is missing or damaged, restore what precedes it instead of failing')
-  .option('--restore-point', '--to names a restore point, even if it looks like a time')
+  .option('--restore-point', 'take the value of --to as the name of a restore point, even if it looks like a time')
   .addHelpText(
     'after',
     `
-A time without a zone is local time. The new cluster gets passwords, ports and an archive of its own; its
-subscriptions are disabled. Commands find it by the variable PGRAFT_PREFIX. Under its own name, a lost cluster has its
-declared ports and its passwords again: docs/guide/disaster-recovery.md.
+A time without a zone is local time.
+
+A cluster with a new name gets its own passwords, ports and backups, and its subscriptions are disabled. To run a
+command on it, set the variable PGRAFT_PREFIX to its name. A lost cluster that you restore under its own name has its
+declared ports and its passwords again. See docs/guide/disaster-recovery.md.
 
 Examples: ${commandName('restore', '--database')} shop --to "10 minutes ago" --into shop_before
           ${commandName('restore', '--to')} "2026-12-21 17:59:30" --as before-the-drop`,

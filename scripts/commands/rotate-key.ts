@@ -8,12 +8,14 @@ import { changeCluster } from '../operations/entry/change-cluster.js';
 import { rotateKey } from '../operations/members/rotate-key.js';
 
 export const command = openCommand('rotate-key')
-  .description('Rotate the key with which the servers authenticate each other, without interrupting writes.')
+  .description('Replace the key with which the servers authenticate each other, without interrupting writes.')
   .addHelpText(
     'after',
-    '\nEvery server has to answer: first all of them learn the new key, then all use it, then all forget the former one. Each step is\n' +
-      'seen on every server before the next. After an interruption or failure the cluster keeps running with both keys: run it again.\n' +
-      `\nExample: ${commandName('rotate-key')}`,
+    `
+All servers must be running. First they all learn the new key, then they all use it, and then they forget the old key.
+If the command fails or is interrupted, the cluster keeps running with both keys. Run the command again to finish.
+
+Example: ${commandName('rotate-key')}`,
   );
 
 export async function run(): Promise<number> {

@@ -11,15 +11,19 @@ import { UserError } from '../lib/errors.js';
 import { list } from '../plan/format.js';
 
 export const command = openCommand('rotate-password')
-  .description("Give a role a new generated password, and put it into that role's credentials volumes.")
-  .argument('<role>', 'app, postgres, or the name of a declared role')
+  .description(
+    "Give a database role a new, generated password. The password is also written to the role's credentials volumes, from which your containers read their login.",
+  )
+  .argument('<role>', 'app, postgres, or the name of a role that you have declared')
   .option('--end-sessions', "also end the role's open sessions, on every server and in the pools")
   .addHelpText(
     'after',
-    '\nThe former password stops working at once. Open sessions stay open, unless --end-sessions is given.\n' +
-      'A role with clientCertificate gets a new certificate, and the former one is withdrawn.\n' +
-      'After an interruption, run it again.\n' +
-      `\nExample: ${commandName('rotate-password', 'shop')}`,
+    `
+The old password stops working at once. Open sessions stay open, unless you give --end-sessions.
+A role with clientCertificate gets a new certificate, and its old certificate is no longer accepted.
+If the command is interrupted, run it again.
+
+Example: ${commandName('rotate-password', 'shop')}`,
   );
 
 export async function run(): Promise<number> {

@@ -14,13 +14,20 @@ import { openDocker } from '../access/docker.js';
 import { projectDirectory } from '../lib/paths.js';
 
 export const command = openCommand('rotate-tls')
-  .description("Give the servers and poolers a new key and a certificate for two years, from the cluster's CA.")
-  .option('--new-ca', 'also replace the CA: clients cannot connect until they have the new ca.crt')
-  .option('--if-due', "only if the cluster's own certificate is near its expiry")
+  .description(
+    "Give the servers and the poolers a new private key and a new TLS certificate. The cluster's certificate authority (CA) signs the certificate, which is valid for two years.",
+  )
+  .option(
+    '--new-ca',
+    'also replace the CA; clients that verify the certificate cannot connect until they have the new ca.crt',
+  )
+  .option('--if-due', 'replace the certificate only if the cluster has issued it and it expires soon')
   .addHelpText(
     'after',
-    '\nNo session ends. It also works after the certificate has expired. After an interruption, run it again.\n' +
-      `\nExample: ${commandName('rotate-tls')}`,
+    `
+Open sessions stay open. The command also works after the certificate has expired. If it is interrupted, run it again.
+
+Example: ${commandName('rotate-tls')}`,
   );
 
 export async function run(): Promise<number> {

@@ -13,6 +13,7 @@ import { programDirectory, projectDirectory } from '../lib/paths.js';
 import { openProgress, type Progress } from '../lib/progress.js';
 import { progressReport } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
+import { startDescription } from '../lib/start-flags.mjs';
 import { paintFor } from '../status/format.js';
 import { standbyOf } from '../status/standby.js';
 import { statusPage } from '../status/status-page.js';
@@ -23,7 +24,7 @@ import { repairOwnStack } from '../operations/deploy/repair-own-stack.js';
 import { isInOwnStack } from '../operations/checks/stack-kind.js';
 
 export const command = openCommand('start')
-  .description('Bring the cluster up: create what is missing, start what was stopped, and show the status.')
+  .description(startDescription)
   .option('-y, --yes', 'do not ask before a change that is not Safe')
   .option('--auto-approve', 'the same as --yes');
 

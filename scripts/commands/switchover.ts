@@ -6,15 +6,26 @@ import { changeCluster } from '../operations/entry/change-cluster.js';
 import { switchedSentence, switchover } from '../operations/leader/switchover.js';
 
 export const command = openCommand('switchover')
-  .description('Make another server the primary, and wait until the old one streams from it.')
-  .argument('[node]', 'name, container or id of that server; without it the standby that suits best', serverArgument)
-  .option('--force', 'end the long transactions of the pool, and name them, instead of giving up')
+  .description('Make another server the primary, and wait until the old primary follows it as a standby.')
+  .argument(
+    '[server]',
+    "the new primary's name (replica1), container or id; by default, the standby with the least lag",
+    serverArgument,
+  )
+  .option(
+    '--force',
+    'if long transactions through the pool are in the way, end them and name them instead of giving up',
+  )
   .addHelpText(
     'after',
-    '\nCommits under way are finished first; those that come meanwhile wait, and fail with SQLSTATE 57P03, not made, once the other\n' +
-      'server leads. Clients have to connect again. Without a candidate it refuses and changes nothing.\n' +
-      'With logicalReplication it waits until the candidate has every logical slot, or refuses.\n' +
-      `\nExample: ${commandName('switchover', 'replica1')}`,
+    `
+Commits that are under way finish first. Later commits on the old primary wait, and then fail with SQLSTATE 57P03,
+which means that they were not made. Clients that are connected to the old primary have to connect again.
+
+If no standby can take over, the command refuses and changes nothing. With the setting logicalReplication, it first
+waits until the new primary has every logical slot, and refuses if that does not happen.
+
+Example: ${commandName('switchover', 'replica1')}`,
   );
 
 export async function run(): Promise<number> {

@@ -9,11 +9,16 @@ import { projectDirectory } from '../lib/paths.js';
 import { prometheusTargets } from '../status/prometheus-targets.js';
 
 export const command = openCommand('targets')
-  .description("Print this cluster's targets for Prometheus, as a file for its file_sd_configs.")
-  .option('--container', "for a Prometheus on the cluster's network")
+  .description(
+    "Print the addresses from which Prometheus collects this cluster's metrics, as a file for its file_sd_configs.",
+  )
+  .option(
+    '--container',
+    "print the addresses for a Prometheus that runs in a container on the cluster's Docker network",
+  )
   .addHelpText(
     'after',
-    `\nRun it again when the servers change. How to use it: docs/guide/monitoring.md\n\nExample: ${commandName('targets')}`,
+    `\nRun the command again after you add or remove a server. See docs/guide/monitoring.md.\n\nExample: ${commandName('targets')}`,
   );
 
 export async function run(): Promise<number> {

@@ -14,10 +14,16 @@ import { findReleases, requestRelease, type Releases } from '../operations/deplo
 import { openDocker } from '../access/docker.js';
 import { answeringEngines, openEngines } from '../access/engines.js';
 
-export const command = openCommand('update-postgres').description(
-  "Look for a newer minor release of the cluster's version of PostgreSQL; where there is one, the next deploy builds an image with it. " +
-    'Also list the packages in all images that have newer versions, and print the edit that installs them. No server is touched.',
-);
+export const command = openCommand('update-postgres')
+  .description(
+    'Look for a newer minor release of PostgreSQL, and for newer versions of the other packages in the images. The command prints how to deploy them, and changes no server.',
+  )
+  .addHelpText(
+    'after',
+    `
+In your own stack, make the edit that the command prints, and then deploy. For a standalone cluster, the command
+records a newer release of PostgreSQL, and the next deploy installs that release.`,
+  );
 
 export async function run(): Promise<number> {
   const settings = await withAppSettings(loadSettings(projectDirectory), imageSettings);

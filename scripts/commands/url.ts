@@ -60,25 +60,30 @@ interface Options {
 const deadlines = { tls: 5_000 };
 
 export const command = openCommand('url')
-  .description('Print the read-write URL, password included, for libpq and drivers that take several hosts.')
-  .option('--role <name>', 'for this role in place of app')
+  .description(
+    'Print the URL with which an application connects to the primary. The URL includes the password. By default it lists all servers, so it needs libpq or another driver that accepts several hosts.',
+  )
+  .option('--role <name>', 'log in as this role instead of the role app')
   .option(
     '--database <name>',
-    "for this database; by default the role's namesake, or else the only one that it was given",
+    "connect to this database; by default, the one with the role's name, or else the only one that the role was given",
   )
-  .option('--read-only', 'the URL for reads: standbys first')
-  .option('--report', 'the URL for long queries: the report replicas, and no other server')
-  .option('--driver <name>', `in the form that this driver takes: ${drivers.join(', ')}`, driverName)
-  .option('--container', "for clients in containers on the cluster's network")
-  .option('--session', 'the one address that always leads to the primary, for every driver and tool')
-  .option('--pooler', 'the transaction pool, for many short connections that keep no session state')
-  .option('--ca <path>', "with TLS: where the client has its copy of the CA's certificate")
+  .option('--read-only', 'print the URL for reads, which prefers the standbys')
+  .option('--report', 'print the URL for long queries, which leads only to the report replicas')
+  .option('--driver <name>', `print the form that this driver needs: ${drivers.join(', ')}`, driverName)
+  .option('--container', "print the URL for a client in a container on the cluster's Docker network")
+  .option(
+    '--session',
+    'print a URL with one address that always leads to the primary, and works with every driver and tool',
+  )
+  .option('--pooler', 'print the URL of the transaction pool, for many short connections that keep no session state')
+  .option('--ca <path>', "with TLS: the path at which the client has its copy of the cluster's ca.crt")
   .option(
     '--tcp-user-timeout <seconds>',
-    'with a --driver on libpq: give up a server that takes no data for that long, even one whose COPY waits for a lock',
+    'with a --driver that uses libpq: close the connection if the server accepts no data for this long; that also ends a COPY that waits for a lock',
     seconds,
   )
-  .addHelpText('after', '\nWhat each driver does at a failover: docs/guide/clients.md');
+  .addHelpText('after', '\ndocs/guide/clients.md says which URL to choose, and what each driver does at a failover.');
 
 export async function run(): Promise<number> {
   const wanted = readOptions();

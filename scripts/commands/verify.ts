@@ -34,15 +34,15 @@ interface Options {
 export const command = openCommand('verify')
   .description('Check that all servers hold the same, intact data: rows, indexes, page checksums and retained WAL.')
   .option('--json', 'print the result as one JSON value')
-  .option('--jobs <count>', `statements that each server runs at once (default: ${defaultJobs})`)
-  .option('--max-rate <size>', 'what each server reads in a second on average, such as 50MB (default: no limit)')
-  .option('--fresh', 'check everything, although a stopped run could be resumed')
-  .option('--remove-leftovers', 'afterwards remove the large files that belong to no relation, from all servers')
+  .option('--jobs <count>', `how many statements each server runs at once (default: ${defaultJobs})`)
+  .option('--max-rate <size>', 'how much each server may read per second on average, such as 50MB (default: no limit)')
+  .option('--fresh', 'begin again, instead of resuming a check that was interrupted')
+  .option('--remove-leftovers', 'afterwards remove the large files that belong to no table or index, from all servers')
   .addHelpText(
     'after',
-    '\nIt reads all data on every server while clients keep writing, and discards no data. See docs/reference/verify.md.\n' +
-      'A run that was stopped is resumed, from any checkout. In a standby cluster it checks only the pages.\n' +
-      '\nExit status: 0 passed, 1 failed, 2 no cluster, 3 not all could be checked or removed.',
+    '\nThe command reads all data on every server, while clients keep writing. It discards no data. See docs/reference/verify.md.\n' +
+      'An interrupted check is resumed, even from another computer. In a standby cluster, only the pages are checked.\n' +
+      '\nExit status: 0 passed, 1 failed, 2 no cluster, 3 something could not be checked or removed.',
   );
 
 export async function run(): Promise<number> {

@@ -2,8 +2,10 @@
  * Parses the flags of `npx pgraft_cluster`, as the cluster page documents them. It has no dependencies, so that a wrong
  * flag is refused before anything is installed.
  */
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { commandList } from '../../base/commands.mjs';
+import { programDirectory } from '../../base/directories.mjs';
 import { SetupError } from '../../base/setup-error.mjs';
 
 /** Copied from cluster/topology.ts, which plain Node cannot import. A test compares the two. */
@@ -15,22 +17,43 @@ export const mostNodes = 9;
 
 const actions = /** @type {const} */ (['init', 'status', 'destroy']);
 
-export const usage = `Usage: npx pgraft_cluster --docker (--init [--nodes N] | --status | --destroy)
-       npx pgraft-cluster <command> [arguments]
+export const usage = `Usage: npx pgraft-cluster <command> [arguments]
 
-  --docker    use Docker (the default, and all there is)
-  --init      create the cluster and wait until it is healthy; one that is healthy already is left as it is
-  --nodes N   with --init: number of servers, 1 to ${mostNodes}, remembered until --destroy [default: the setting "nodes", 3]
-  --status    show the cluster; exit status 0 healthy, 1 not healthy, 2 no cluster
-  --destroy   remove containers, network and volumes with all data, without asking
-  --help      print this; after a command, its arguments
-  --version   print the version of this program
+Deploy and operate a highly available PostgreSQL cluster. Run the commands in the directory of your CDKTF app.
 
-Commands:
 ${commandList}
 
-In your own CDKTF app, the settings (prefix, ports ...) are the props of PgraftCluster. A standalone cluster, which has
-no such app, takes them from the context of cdktf.json in the current directory, or from PGRAFT_* variables.`;
+Get help:
+  help <command>   explain a command and its flags, as <command> --help does
+  -h, --help       print this list
+  --version        print the version of this program
+
+The manual begins at ${join(programDirectory, 'docs', 'README.md')}.
+
+In your own stack, the cluster's settings are the props of PgraftCluster. A standalone cluster is one that you run
+without a CDKTF app. It takes its settings from the context in cdktf.json, or from PGRAFT_* variables.
+
+For a standalone cluster, three commands have a second form:
+  npx pgraft_cluster --docker (--init [--nodes N] | --status | --destroy)
+
+  --init           create the cluster and wait until it is healthy; a healthy cluster is left as it is
+  --nodes N        with --init: create N servers, from 1 to ${mostNodes} (default: the setting "nodes", or 3);
+                   the number is remembered until --destroy
+  --status         show the status; the exit status is 0 if healthy, 1 if not, and 2 if there is no cluster
+  --destroy        remove the containers, the network and the volumes with all data, without asking
+  --docker         run the servers in Docker, which is the default and the only choice`;
+
+/**
+ * Turns `help` into `--help`, and `help <command>` into `<command> --help`.
+ *
+ * @param {readonly string[]} args
+ * @returns {readonly string[]}
+ */
+export function withHelpAsFlag(args) {
+  const [first, topic = 'help'] = args;
+  if (first !== 'help') return args;
+  return topic === 'help' || topic.startsWith('-') ? ['--help'] : [topic, '--help'];
+}
 
 /**
  * What `args` ask for.
@@ -48,7 +71,7 @@ export function readClusterFlags(args) {
   if (action === undefined)
     throw new SetupError(
       'nothing to do',
-      'say --init, --status or --destroy, or a command: see npx pgraft_cluster --help',
+      'give a command, such as status or deploy; npx pgraft-cluster --help lists them all',
     );
   if (asked.length > 1) {
     throw new SetupError(`${asked.map((name) => `--${name}`).join(' and ')} exclude each other`, 'give one of them');
@@ -74,7 +97,7 @@ function parse(args) {
         init: flag,
         status: flag,
         destroy: flag,
-        help: flag,
+        help: { ...flag, short: 'h' },
         version: flag,
         nodes: { type: 'string' },
       },

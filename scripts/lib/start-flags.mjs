@@ -2,10 +2,20 @@
 import { commandName, isRunByNpm } from '../../base/commands.mjs';
 import { SetupError } from '../../base/setup-error.mjs';
 
-export const startUsage =
-  `Usage: ${commandName('start', '--yes').replace(/(-- )?--yes/, '[$&]')}\n\n` +
-  'Bring the cluster up: create what is missing, start what was stopped, and show the status.\n' +
-  'On a terminal it asks before a change that is not Safe; --yes (or -y, --auto-approve) does not ask.';
+export const startDescription = 'Start the stopped servers, repair the cluster, and show its status.';
+
+export const startUsage = `Usage: ${commandName('start', '--yes').replace(/(-- )?--yes/, '[$&]')}
+
+${startDescription}
+
+In your own stack, this command applies again what was last deployed. It runs no Terraform, so use deploy to create
+the cluster, to change it, or to replace a missing container.
+
+A standalone cluster, which is one without a CDKTF app, is also created or changed to match its settings. On a
+terminal, the command asks before a change that the review does not call Safe.
+
+Options:
+  -y, --yes, --auto-approve  do not ask`;
 
 /**
  * @param {readonly string[]} args

@@ -14,12 +14,13 @@ describe('the flags of npx pgraft_cluster', () => {
     ['--destroy', { action: 'destroy' }],
     ['--destroy --version', { action: 'version' }],
     ['--destroy --help', { action: 'help' }],
+    ['-h', { action: 'help' }],
   ])('%s', (line, expected) => {
     expect(read(line)).toEqual(expected);
   });
 
   it.each([
-    ['', 'nothing to do; say --init, --status or --destroy'],
+    ['', 'nothing to do; give a command, such as status or deploy'],
     ['--docker', 'nothing to do'],
     ['--nodes 3', 'nothing to do'],
     ['--init --status', '--init and --status exclude each other'],
