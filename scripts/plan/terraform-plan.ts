@@ -7,7 +7,8 @@ const attributes = z.record(z.string(), z.unknown());
 const change = z.object({
   actions: z.array(z.string()),
   before: z.unknown(),
-  after: z.unknown(),
+  // Terraform leaves it out for an output whose value is known only after the apply
+  after: z.unknown().optional(),
   after_unknown: z.unknown(),
 });
 const resource = z.object({

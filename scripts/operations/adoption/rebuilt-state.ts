@@ -28,7 +28,10 @@ const addressed = z.object({ address: z.string() });
 const planSchema = z.object({
   terraform_version: z.string(),
   planned_values: z.object({
-    outputs: z.record(z.string(), z.object({ type: z.unknown(), value: z.unknown() })).default({}),
+    // an output that is known only after the apply has neither key
+    outputs: z
+      .record(z.string(), z.object({ type: z.unknown().optional(), value: z.unknown().optional() }))
+      .default({}),
     root_module: z.object({ resources: z.array(addressed.extend({ schema_version: z.int() })).default([]) }),
   }),
   resource_changes: z
@@ -49,7 +52,7 @@ const planSchema = z.object({
         .array(
           addressed.extend({
             provider_config_key: z.string().optional(),
-            expressions: z.unknown(),
+            expressions: z.unknown().optional(),
             depends_on: z.array(z.string()).default([]),
           }),
         )
