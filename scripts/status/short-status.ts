@@ -92,13 +92,19 @@ function isMarkedLost(view: ClusterView, node: NodeView): boolean {
   return machine !== undefined && isLost(machine);
 }
 
+/** A server that only gives this command no answer may still have a role. */
+function isKnownNotToServe({ unreachable, docker, entryPoint }: NodeView): boolean {
+  if (unreachable === true) return false;
+  return docker.status !== 'running' || (entryPoint?.asked === true && entryPoint.state.phase !== 'running');
+}
+
 /** The role that the server reports now. Its name tells nothing, because any server can become the primary. */
 function roleOf(view: ClusterView, node: NodeView): string {
   const { postgres, raft, entryPoint } = node;
   const state = entryPoint?.asked === true ? entryPoint.state : undefined;
   if (state?.fenced_by !== undefined) return 'fenced';
   if (state?.site === 'demoted' || state?.site === 'promoting') return state.site;
-  if (!postgres.accepting) return node.unreachable === true || postgres.busy === true ? unknown : none;
+  if (!postgres.accepting) return isKnownNotToServe(node) ? none : unknown;
   const role = raft.available ? raft.role : postgres.inRecovery ? 'standby' : 'primary';
   return role === 'standby' && isReportReplica(view, node.id) ? 'report replica' : role;
 }
@@ -133,7 +139,7 @@ function whyNotServing(view: ClusterView, node: NodeView): string {
 /** A standby lags behind its primary by bytes of WAL, and a standby cluster behind its source's archive by time. */
 function lagOf(view: ClusterView, node: NodeView): string {
   const { postgres } = node;
-  if (!postgres.accepting) return node.unreachable === true || postgres.busy === true ? unknown : none;
+  if (!postgres.accepting) return isKnownNotToServe(node) ? none : unknown;
   if (!postgres.inRecovery) return none;
   const seconds = followFactsOf(node)?.lag;
   if (seconds !== undefined) return durationText(seconds);

@@ -89,6 +89,10 @@ pgraft-replica2  standby  streaming       2.0 KiB`);
     expect(rows(withNode(healthyView(3), 3, { ...silent, postgres }))[2]).toBe('not known | busy | not known');
   });
 
+  it('does not deny the role of a server that runs and gives no answer', () => {
+    expect(rows(withNode(healthyView(3), 1, silent))[0]).toBe('not known | does not answer | not known');
+  });
+
   it('keeps its columns in colour, and marks the server that has a problem', () => {
     const view = withNode(healthyView(3), 3, stopped);
     const coloured = shortStatus(view, paintFor({ isTTY: true }, {}));
