@@ -14,7 +14,7 @@ import { $ } from '../lib/shell.js';
 import { changesOnly, withDockerStandIn } from '../lib/terraform-plan.js';
 import { findTerraform, refreshesWhatItForgets } from '../lib/terraform.js';
 import { reviewsOf } from '../operations/checks/plan-review.js';
-import { clustersIn, otherChangesIn } from '../plan/clusters.js';
+import { clusterResourcesIn, clustersIn, otherChangesIn, type ClusterResources } from '../plan/clusters.js';
 import type { Review } from '../plan/review.js';
 import { choose } from './choose.js';
 import { namedPrefix } from './find-cluster.js';
@@ -54,6 +54,8 @@ export interface AppPlan extends Omit<App, 'stacks'>, Resumption {
   readonly secrets: readonly string[];
   /** The addresses of the changes that belong to no cluster. */
   readonly others: readonly string[];
+  /** The resources that belong to a cluster. */
+  readonly own: ClusterResources;
   /** Cause and fix if an engine does not answer. The plan then trusts the state, and must not be applied. */
   readonly unreachable: string | undefined;
 }
@@ -116,7 +118,15 @@ export async function withStackPlan<T>(
     const unrefreshed = unreachable ?? (isBlind ? 'OpenTofu would ask the lost machine' : undefined);
     const { reviews, secrets } = await reviewsOf(json, { stateOnly, unrefreshed });
     const others = otherChangesIn(json);
-    const planned = { file, text: changesOnly(text), reviews, secrets, others, unreachable };
+    const planned = {
+      file,
+      text: changesOnly(text),
+      reviews,
+      secrets,
+      others,
+      own: clusterResourcesIn(json),
+      unreachable,
+    };
     return await work({ stack, terraform, env, ...planned, ...resumed });
   } finally {
     rmSync(directory, { recursive: true, force: true });

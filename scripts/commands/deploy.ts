@@ -4,14 +4,15 @@ import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { openDocker } from '../access/docker.js';
+import { applyPlan } from '../app/apply-plan.js';
+import { logOnTerminal } from '../app/deploy-log.js';
 import { isAboutApp } from '../app/find-cluster.js';
 import { withAppPlan, type AppPlan } from '../app/plan-app.js';
+import { withoutClusterResources } from '../app/quiet-lines.js';
 import { openCommand } from '../lib/command-line.js';
-import { InterruptedError, UserError } from '../lib/errors.js';
-import { runToCompletion } from '../lib/interruption.js';
+import { UserError } from '../lib/errors.js';
 import { onlyForOwnApp } from '../lib/own-stack.js';
 import { projectDirectory } from '../lib/paths.js';
-import { hasColours } from '../lib/progress.js';
 import { openReport } from '../lib/report.js';
 import { quote } from '../lib/shell.js';
 import { terminalLines } from '../lib/terminal-text.js';
@@ -33,13 +34,24 @@ import { renewCertificates } from '../app/renew-certificates.js';
 interface Options {
   readonly allowDangerous?: boolean;
   readonly stack?: string;
+  readonly verbose?: boolean;
 }
 
 export const command = openCommand('deploy')
-  .description('Plan, review, and deploy unless the review says Dangerous. It asks for no confirmation.')
-  .option('--allow-dangerous', 'deploy a Dangerous plan too')
-  .option('--stack <name>', 'the stack of your own app, if several have a cluster')
-  .addHelpText('after', '\nExit status: 0 deployed, 3 stopped at Dangerous, 1 error.');
+  .description(
+    'Create or change the cluster so that it matches your code. The command prints a review of the change, and then ' +
+      'deploys without asking, unless the review calls the change Dangerous.',
+  )
+  .option('--allow-dangerous', 'deploy even if the change is Dangerous, which means that it loses data or the majority')
+  .option('--stack <name>', 'deploy this stack of your CDKTF app, if several stacks have a cluster')
+  .option('--verbose', "show all of Terraform's output")
+  .addHelpText(
+    'after',
+    `
+On a terminal, Terraform's routine output goes to a log file in .pgraft/.
+
+Exit status: 0 deployed, 3 not deployed because the change is Dangerous, 1 error.`,
+  );
 
 /** The review has ended the command. */
 class StoppedError extends UserError {
@@ -66,20 +78,23 @@ export async function run(): Promise<number> {
 }
 
 async function deployApp(plan: AppPlan): Promise<void> {
-  const { stack, terraform, env, file, secrets, unreachable } = plan;
+  const { stack, text, own, secrets, unreachable } = plan;
   const reviews = plan.reviews.map((review) => besideOthers(review, plan.others));
-  showAndCheck(reviews, secrets, withoutCredentials(plan.text), adoptAdvice(plan));
-  if (unreachable !== undefined) throw new UserError(`nothing was deployed: ${unreachable}`);
-  // Terraform refuses the saved plan if the state has changed since
-  const args = ['apply', '-input=false', ...(hasColours(process.stdout.isTTY, env) ? [] : ['-no-color']), file];
-  const { status, interruptedBy } = await runToCompletion(
-    { program: terraform, args, cwd: stack.directory, env, terraform },
-    console.error,
-  );
-  if (status === 0) return renewCertificates(stack.clusters);
-  if (interruptedBy !== undefined)
-    throw new InterruptedError(interruptedBy, 'interrupted: what was made so far stays; the next deploy resumes');
-  throw new UserError(`${terraform} apply of stack ${stack.name} failed; see the error above`);
+  const log = command.opts<Options>().verbose === true ? undefined : logOnTerminal(text, secrets, stack.clusters);
+  try {
+    showAndCheck(
+      reviews,
+      secrets,
+      withoutCredentials(log ? withoutClusterResources(text, own) : text),
+      adoptAdvice(plan),
+    );
+    if (unreachable !== undefined) throw new UserError(`nothing was deployed: ${unreachable}`);
+  } catch (error) {
+    if (log) console.log(log.whereabouts());
+    throw error;
+  }
+  await applyPlan(plan, log);
+  await renewCertificates(stack.clusters);
 }
 
 function adoptAdvice({ stack, unproven }: AppPlan): string {
@@ -105,7 +120,8 @@ async function deployStandalone(): Promise<void> {
       throw new UserError('nothing was deployed: the settings were edited during the review; run this again');
     handOverLogins(settings.prefix);
   };
-  const output = showLines(settings.prefix, report.note.bind(report));
+  const note = report.note.bind(report);
+  const output = command.opts<Options>().verbose === true ? console.log : showLines(settings.prefix, note);
   const view = await startCluster(settings, { report, confirm, output });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}`);
 }

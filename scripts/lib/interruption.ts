@@ -28,8 +28,8 @@ export interface Command {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Name of the Terraform program that it runs, or is. */
   readonly terraform: string;
-  /** Called for each line of output. @default - the output goes to this terminal */
-  readonly output?: ((line: string) => void) | undefined;
+  /** Called for each line of output, or the file descriptor to write it to. @default - it goes to this terminal */
+  readonly output?: ((line: string) => void) | number | undefined;
 }
 
 /**
@@ -45,14 +45,15 @@ export async function runToCompletion(
   let interruptedBy: NodeJS.Signals | undefined;
   let timer: NodeJS.Timeout | undefined;
   const asked = new Set<number>();
+  const target = typeof output === 'function' ? 'pipe' : (output ?? 'inherit');
   const child = spawn(program, [...args], {
     cwd,
     env: { ...env },
-    stdio: output === undefined ? ['ignore', 'inherit', 'inherit'] : ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', target, target],
     detached: true,
   });
   for (const stream of [child.stdout, child.stderr]) {
-    if (stream !== null && output !== undefined) createInterface({ input: stream }).on('line', output);
+    if (stream !== null && typeof output === 'function') createInterface({ input: stream }).on('line', output);
   }
   const askToStop = () => {
     const { pid: own } = child;

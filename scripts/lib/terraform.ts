@@ -116,18 +116,20 @@ export function terraformEnvironment(
  * A signal stops Terraform gracefully. The output is logged in the cluster's directory.
  *
  * @param output called for each line of output
+ * @param redact gives the form in which the log has a line
  */
 export async function runStacks(
   action: Action,
   settings: ClusterSettings,
   program: string,
   output: (line: string) => void,
+  redact?: (line: string) => string,
 ): Promise<StacksEnded> {
   const outdir = deployDirectory(settings.prefix);
   makePrivateDirectory(clusterDirectory(settings.prefix));
   if (settings.dockerProvider === 'embedded') forgetChecksums(outdir);
   const log = join(stateDirectory(settings.prefix), 'cdktf.log');
-  const transcript = openTranscript(resolve(projectDirectory, log));
+  const transcript = openTranscript(resolve(projectDirectory, log), redact);
   const errors = join(clusterDirectory(settings.prefix), 'hook-errors');
   rmSync(errors, { force: true });
   const ended = await runToCompletion(

@@ -14,15 +14,18 @@ const longest = { end: 40, error: 80 };
 /** Matches a Terraform error, or an error or failed step of our commands. */
 const beginsError = /^ *(│ .*)?Error: |\berror: |✗ /;
 
-/** @param path the log file, in an existing directory; it is truncated when the first line arrives */
-export function openTranscript(path: string): Transcript {
+/**
+ * @param path the log file, in an existing directory; it is truncated when the first line arrives
+ * @param redact gives the form in which the file has a line
+ */
+export function openTranscript(path: string, redact: (line: string) => string = String): Transcript {
   const lines: string[] = [];
   return {
     add(printed) {
       const line = stripVTControlCharacters(printed).trimEnd();
       if (lines.length === 0) writeFileSync(path, '', { mode: 0o600 });
       lines.push(line);
-      appendFileSync(path, `${line}\n`);
+      appendFileSync(path, `${redact(line)}\n`);
     },
     excerpt() {
       const first = lines.findIndex((line) => beginsError.test(line));

@@ -45,17 +45,34 @@ export function clustersIn(json: string): PlannedCluster[] {
 /** The addresses of the plan's changes that belong to no cluster. @throws as clustersIn */
 export function otherChangesIn(json: string): string[] {
   const plan = readPlan(json);
-  const prefixes = prefixesIn(plan);
-  const own = new Set(prefixes.flatMap((prefix) => partsOf(prefix, plan)).map(({ change }) => change.address));
-  const isOwn = (address: string) =>
-    own.has(address) ||
-    prefixes.some(
-      (prefix) =>
-        address.startsWith(`docker_volume.${prefix}-role-credentials`) ||
-        address.replace(/-\d$/, '') === `terraform_data.${prefix}-machine`,
-    );
+  const own = resourcesOfClusters(plan);
   return [...plan.resources.values()].flatMap(({ address, action }) =>
-    action === 'none' || isOwn(address) ? [] : address,
+    action === 'none' || own.has(address) ? [] : address,
+  );
+}
+
+/** By its address in the plan, each resource's cluster and the address under which the review knows the resource. */
+export type ClusterResources = ReadonlyMap<string, { readonly prefix: string; readonly address: string }>;
+
+/** @throws as clustersIn */
+export function clusterResourcesIn(json: string): ClusterResources {
+  return resourcesOfClusters(readPlan(json));
+}
+
+function resourcesOfClusters(plan: TerraformPlan): ClusterResources {
+  return new Map(
+    prefixesIn(plan).flatMap((prefix) => {
+      const knownByAddress = [...plan.resources.values()].filter(
+        ({ address }) =>
+          address.startsWith(`docker_volume.${prefix}-role-credentials`) ||
+          address.replace(/-\d$/, '') === `terraform_data.${prefix}-machine`,
+      );
+      const parts = [
+        ...knownByAddress.map((change) => ({ address: change.address, change })),
+        ...partsOf(prefix, plan),
+      ];
+      return parts.map(({ address, change }) => [change.address, { prefix, address }] as const);
+    }),
   );
 }
 

@@ -22,6 +22,17 @@ export function withoutCredentials(text: string): string {
   return text.replaceAll(credentials, `$1${hidden}`).replaceAll(assignment, `$1${hidden}`);
 }
 
+/** The start of Terraform's lines about a resource. A resource that is called `credentials` assigns no secret there. */
+const resourceAction =
+  /^\S+: (?:Creating|Modifying|Destroying|Refreshing|Reading|Still|Provisioning|Creation|Modifications|Destruction|Read)\b/;
+
+/** A line of Terraform's output as a log file may keep it. */
+export function logLine(line: string, secrets: readonly string[]): string {
+  const text = withoutSecrets(line, secrets);
+  const [action = ''] = resourceAction.exec(text) ?? [];
+  return `${action}${withoutAgeKeys(withoutCredentials(text.slice(action.length)))}`;
+}
+
 /** Redacts every occurrence of `secrets` in `text`. */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
   return secrets.filter((secret) => secret !== '').reduce((rest, secret) => rest.replaceAll(secret, hidden), text);

@@ -76,6 +76,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'cluster/stale-folder',
       'cluster/app',
       'hosts/from-ci',
+      'cluster/quiet-deploy',
     ],
   },
   slots: { long: ['cluster/slots', 'extension/server/consumer-limit'] },

@@ -5,6 +5,10 @@ import { stripVTControlCharacters } from 'node:util';
 const preliminary =
   /^✓ (all \d+ servers answer|\S+ answers|\S+ holds the rolling-update lock|\S+ can be stopped|secrets sent|settings that need no restart are the declared ones) \(/;
 
+export function isPreliminary(step: string): boolean {
+  return preliminary.test(step);
+}
+
 /** Strips what cdktf adds to a Terraform line: colours, and the construct name after a resource, such as `(node)`. */
 export function terraformLine(printed: string): string {
   return stripVTControlCharacters(printed)
@@ -19,7 +23,7 @@ export function finishedIn(printed: string, prefix: string): string | undefined 
   const note = noteIn(printed);
   if (note !== undefined) return note;
   const step = /\(local-exec\):\s+(✓ .+)$/.exec(line)?.[1];
-  if (step !== undefined) return preliminary.test(step) ? undefined : step;
+  if (step !== undefined) return isPreliminary(step) ? undefined : step;
   const [, server] = /docker_volume\.(\w+)_data: Destruction complete/.exec(line) ?? [];
   return server === undefined ? undefined : `✓ volume ${prefix}-${server}-data is deleted`;
 }

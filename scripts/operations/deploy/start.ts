@@ -9,6 +9,7 @@ import { lossText, reportsLoss } from '../../../cluster/marker.js';
 import { doubtsOf } from '../../../cluster/settings/doubts.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { clusterTopology } from '../../../cluster/topology.js';
+import { logLine } from '../../plan/redact.js';
 import { findShortages } from '../../preflight/capacity.js';
 import {
   changeRecord,
@@ -16,6 +17,7 @@ import {
   isFirstDeployUnfinished,
   openDeployRecord,
 } from '../../state/deploy-record.js';
+import { knownSecrets } from '../../state/secrets.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { findObstacles, findUnmanaged } from '../../preflight/guards.js';
 import { withOneReading } from '../../lib/one-reading.js';
@@ -142,7 +144,9 @@ async function startClusterLocked(
   await confirm?.(settings, isNewHere);
   await markDeploy(prefix, docker);
   changeRecord(prefix, { unfinished: true });
-  const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
+  const secrets = knownSecrets(prefix);
+  const redact = (line: string) => logLine(line, secrets);
+  const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output, redact);
   if (status !== 0 && interruptedBy !== undefined) {
     throw new InterruptedError(
       interruptedBy,

@@ -55,6 +55,7 @@ export const suites: readonly Suite[] = [
     tests: [
       ...inside('cluster', 'adopt cancelled/lost-state dead-runner first-steps interruption marker protection-own-app'),
       'hosts/from-ci',
+      'cluster/quiet-deploy',
     ],
   },
   { name: 'machines', tests: ['hosts/systemd'] },

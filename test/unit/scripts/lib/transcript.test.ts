@@ -27,6 +27,12 @@ describe('a transcript', () => {
     expect(readFileSync(path(), 'utf8')).toBe('one\ntwo\n');
   });
 
+  it('redacts the file, and leaves the excerpt whole', () => {
+    const transcript = openTranscript(path(), (line) => line.replace('hunter2', '(hidden)'));
+    transcript.add('error: hunter2');
+    expect([readFileSync(path(), 'utf8'), transcript.excerpt()]).toEqual(['error: (hidden)\n', 'error: hunter2']);
+  });
+
   it.each([
     ['  │ Error: no such image', 'a step of Terraform'],
     ['Error: Cannot build image', 'a step of Terraform without its border'],
