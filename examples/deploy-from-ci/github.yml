@@ -53,7 +53,7 @@ jobs:
           TF_HTTP_USERNAME: review
           TF_HTTP_PASSWORD: ${{ secrets.STATE_READ_PASSWORD }}
         # 2 says that something changes, which is what a pull request is for; 3 is dangerous, and 1 is no plan
-        run: npx pgraft-cluster plan --state-only --markdown plan.md || [ $? -eq 2 ]
+        run: npx --no-install pgraft-cluster plan --state-only --markdown plan.md || [ $? -eq 2 ]
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:
@@ -201,5 +201,5 @@ jobs:
           LOCK_ID: ${{ inputs.unlock }}
         run: |
           # only to prepare the stack's directory, whatever the verdict
-          npx pgraft-cluster plan --state-only --stack "$STACK" || true
+          npx --no-install pgraft-cluster plan --state-only --stack "$STACK" || true
           terraform -chdir="cdktf.out/stacks/$STACK" force-unlock -force "$LOCK_ID"

@@ -25,7 +25,7 @@ plan:
     TF_HTTP_PASSWORD: $STATE_READ_PASSWORD
   script:
     # 2 says that something changes, which is what a merge request is for; 3 is dangerous, and 1 is no plan
-    - npx pgraft-cluster plan --state-only --markdown plan.md || [ $? -eq 2 ]
+    - npx --no-install pgraft-cluster plan --state-only --markdown plan.md || [ $? -eq 2 ]
   artifacts:
     when: always
     # a link in the merge request
@@ -116,5 +116,5 @@ unlock:
   script:
     - ': "${LOCK_ID:?set this CI/CD variable of the project to the id in the error of the deploy}"'
     # only to prepare the stack's directory, whatever the verdict
-    - npx pgraft-cluster plan --state-only --stack "$STACK" || true
+    - npx --no-install pgraft-cluster plan --state-only --stack "$STACK" || true
     - terraform -chdir="cdktf.out/stacks/$STACK" force-unlock -force "$LOCK_ID"
