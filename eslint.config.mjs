@@ -83,7 +83,7 @@ const accessLayer = {
 };
 
 /** The folders of scripts/, from the lowest. Each imports only those before it. */
-const folders = 'lib state access preflight catalog status verify plan operations app hooks commands'.split(' ');
+const folders = 'lib state access preflight catalog status verify plan operations app init hooks commands'.split(' ');
 
 /** The same within scripts/operations/: what all share, then the features, then what runs several of them. */
 const floors = [

@@ -10,6 +10,7 @@ export const commands = {
   psql: "the superuser's psql on the writable server",
   logs: "the servers' logs, merged in time",
   targets: 'what Prometheus has to scrape',
+  init: 'write the files of an app that declares a cluster',
   plan: 'what a deploy would change, changing nothing',
   deploy: 'plan, review, and deploy unless that is Dangerous',
   switchover: 'make another server the primary',

@@ -23,6 +23,7 @@ const subcommands: Readonly<Record<keyof typeof commands | 'stacks' | 'demote', 
   psql: async () => import('./commands/psql.js'),
   logs: async () => import('./commands/logs.js'),
   targets: async () => import('./commands/targets.js'),
+  init: async () => import('./commands/init.js'),
   plan: async () => import('./commands/plan.js'),
   deploy: async () => import('./commands/deploy.js'),
   switchover: async () => import('./commands/switchover.js'),
@@ -47,10 +48,10 @@ const subcommands: Readonly<Record<keyof typeof commands | 'stacks' | 'demote', 
 };
 
 /**
- * These are not pointed to a cluster of the user's app. `plan`, `deploy` and `adopt` are about a whole stack. The others
- * are for standalone clusters, and must never take the app's cluster for one unasked.
+ * These are not pointed to a cluster of the user's app. `init` writes that app, and `plan`, `deploy` and `adopt` are
+ * about a whole stack. The others are for standalone clusters, and must never take the app's cluster for one unasked.
  */
-const findingNoCluster = ['plan', 'deploy', 'destroy', 'adopt', 'stacks'];
+const findingNoCluster = ['init', 'plan', 'deploy', 'destroy', 'adopt', 'stacks'];
 
 async function findClusterFor(command: string): Promise<void> {
   if (findingNoCluster.includes(command) || !hasOwnApp(projectDirectory)) return;

@@ -29,7 +29,8 @@ export async function launch(target, entry) {
     let directory = join(programDirectory, 'dist', target);
     if (isInstalled) {
       expectBuilt(directory);
-      keepOutOfGit();
+      // init stores nothing in .pgraft, and a refused init must leave the directory as it was
+      if (process.argv[2] !== 'init') keepOutOfGit();
     } else directory = await (await import('../../setup/dist.mjs')).runnableBuild(target);
     await import(pathToFileURL(join(directory, `${entry}.js`)).href);
   });

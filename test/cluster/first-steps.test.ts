@@ -26,8 +26,8 @@ vi.setConfig({ testTimeout: 2 * deadline });
 const page = readFileSync(join(repository, 'docs', 'guide', 'own-stack.md'), 'utf8').replaceAll('shop-db', prefix);
 const section = /^## First steps$([^]*?)^## /m.exec(page)?.[1] ?? '';
 const blocks = [...section.matchAll(/^```\w+\n([^]*?)^```$/gm)].map(([, text = '']) => text.replaceAll(/^\$ /gm, ''));
-const [install = '', configuration = '', main = '', withoutRegistry = '', deploy = ''] = blocks;
-const pnpmAdd = /With pnpm, write `(.*?)` for `npm install`/.exec(section)?.[1] ?? 'false';
+const [install = '', , main = '', withoutRegistry = '', deploy = ''] = blocks;
+const pnpmAdd = /With pnpm, write `(.*?)` for the first `npm install`/.exec(section)?.[1] ?? 'false';
 
 let directory: string;
 let ports: number[];
@@ -67,8 +67,9 @@ async function installManager(name: 'npm' | 'pnpm'): Promise<string> {
 
 async function expectLife(commands: string, programs: string[] = []): Promise<void> {
   const small = `nodes: 1, postgresPort: ${ports[0]}, raftPort: ${ports[1]}`;
-  expect(main).toContain('nodes: 3');
-  writeFileSync(inShop('main.ts'), main.replace('nodes: 3', small));
+  const written = readFileSync(inShop('main.ts'), 'utf8');
+  expect(written).toContain('nodes: 3');
+  writeFileSync(inShop('main.ts'), written.replace('nodes: 3', small));
   const output = await type(condaMirror() === undefined ? commands : withoutRegistry + commands, { programs });
   expect(output).toContain('Cluster is healthy: 1 of 1');
   expect(await objectsWith(label)).toEqual([]);
@@ -77,7 +78,6 @@ async function expectLife(commands: string, programs: string[] = []): Promise<vo
 async function followPage(installing: string, programs: string[] = []): Promise<void> {
   expect(blocks).toHaveLength(5);
   await type(installing, { cwd: directory, programs });
-  writeFileSync(inShop('cdktf.json'), configuration);
   await expectLife(deploy.replace(/^terraform /m, 'echo yes | $&'), programs);
 }
 
@@ -87,7 +87,9 @@ describe('the first steps deploy a healthy cluster, and destroy it,', () => {
   });
 
   it('with pnpm', async () => {
-    await followPage(install.replace('npm install', pnpmAdd), [await installManager('pnpm')]);
+    // with the variable CI, pnpm would refuse to change its lock file
+    const withPnpm = install.replace('npm install', pnpmAdd).replace(/^npm install$/m, 'env -u CI pnpm install');
+    await followPage(withPnpm, [await installManager('pnpm')]);
     expect(readFileSync(inShop('pnpm-lock.yaml'), 'utf8')).toContain('pgraft-cluster');
   });
 
@@ -102,7 +104,8 @@ describe('the first steps deploy a healthy cluster, and destroy it,', () => {
   it('from a git URL, in an app that runs tsx without listing it', async () => {
     const { stdout: commit } = await mustRun('git', ['rev-parse', 'HEAD'], { cwd: repository });
     const url = `git+${pathToFileURL(repository).href}#${commit.trim()}`;
-    await followPage(install.replace(/\S+\.tgz/, `--allow-git=root '${url}'`).replace(/ tsx$/m, ''));
+    const fromGit = install.replace(/\S+\.tgz/, `--allow-git=root '${url}'`);
+    await followPage(fromGit.replace(/^npm install$/m, 'npm pkg delete dependencies.tsx'));
     expect(readFileSync(inShop('package.json'), 'utf8')).toMatch(/^(?![^]*"tsx")[^]*git\+file/);
   });
 });
@@ -114,5 +117,6 @@ it('the app of cdktf init is tested with jest, and deployed and destroyed by cdk
   await type(`npx --yes cdktf-cli@0.21.0 init --template=typescript ${answers}\n${block()}`);
   writeFileSync(inShop('__tests__', 'main-test.ts'), block('ts'));
   expect(await type('npm test')).toMatch(/Tests: +1 passed, 1 total/);
+  writeFileSync(inShop('main.ts'), main);
   await expectLife('npx cdktf deploy --auto-approve\nnpx pgraft-cluster status\nnpx cdktf destroy --auto-approve');
 });

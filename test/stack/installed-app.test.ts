@@ -2,7 +2,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { delimiter, join } from 'node:path';
@@ -14,9 +14,11 @@ import { anotherCheckout, unpackedProject, userEnvironment } from '../support/pa
 import { blockIn } from '../support/page-blocks.js';
 import { releasePorts, takePorts } from '../support/ports.js';
 import { run, type RunOptions } from '../support/shell.js';
+import { openTerminal } from '../support/terminal.js';
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
+const repository = join(import.meta.dirname, '..', '..');
 const login = { TF_HTTP_USERNAME: 'deploy', TF_HTTP_PASSWORD: 'writes' };
 const ofMain = { STATE_WRITE_PASSWORD: 'writes' };
 const secrets = { open: { STATE_READ_PASSWORD: 'reads' }, staging: ofMain, production: ofMain };
@@ -35,7 +37,7 @@ beforeAll(async () => {
     writeFileSync(join(project, 'bin', name), `#!/bin/sh\necho '${error}' >&2\nexit 255\n`, { mode: 0o755 });
   ports = await takePorts(22_400, 22_499, 1);
   const args = ['test/hosts/state-server.ts', '127.0.0.1', `${ports[0]}`, 'review:reads', 'deploy:writes'];
-  const started = spawn('node', ['--import', 'tsx', ...args], { cwd: join(import.meta.dirname, '..', '..') });
+  const started = spawn('node', ['--import', 'tsx', ...args], { cwd: repository });
   server = started;
   await once(started.stdout, 'data');
 });
@@ -227,4 +229,84 @@ it.each(['deploy', 'status'])('%s says what to export for the engine of a docker
   expect(stderr).toContain(
     `ignores the docker context colima. For that engine, give the provider no host, and run: export DOCKER_HOST=${Host}\n`,
   );
+});
+
+describe('init', () => {
+  const program = 'node_modules/.bin/pgraft-cluster';
+  const synthesize = 'node --import tsx main.ts';
+
+  /** With a package.json of its own, which init may change. */
+  function newProject(manifest = '{ "type": "module" }') {
+    const checkout = newCheckout();
+    rmSync(join(checkout.folder, 'package.json'));
+    writeFileSync(join(checkout.folder, 'package.json'), manifest);
+    const succeed = async (script: string, options?: RunOptions) => {
+      const { status, output } = await checkout.type(`set -e\n${script}`, options);
+      expect(status, output).toBe(0);
+    };
+    const read = (...path: string[]) => readFileSync(join(checkout.folder, ...path), 'utf8');
+    return { ...checkout, succeed, read, stack: (name: string) => read('cdktf.out/stacks', name, 'cdk.tf.json') };
+  }
+
+  it('leaves the directory as it was if it has no terminal and no name', async () => {
+    const { folder, type } = newProject();
+    const before = readdirSync(folder);
+    const { status, stderr } = await type(`${program} init`);
+    expect([status, stderr]).toEqual([1, expect.stringMatching(/^error: .*no terminal.*--name shop-db\n$/)]);
+    expect(readdirSync(folder)).toEqual(before);
+  });
+
+  it('writes apps that have the right types and run, and a workflow that reviews its app', async () => {
+    const local = newProject('{}');
+    const terminal = openTerminal(`${program} init`, { cwd: local.folder, columns: 120, rows: 40 });
+    onTestFinished(() => {
+      terminal.close();
+    });
+    for (const [question, answer] of Object.entries({ name: 'shop-db', machines: '', bucket: '' })) {
+      await terminal.until(`the question for the ${question}`, (output) => output.includes(question), 60_000);
+      terminal.type(`${answer}\r`);
+    }
+    expect(await terminal.end(60_000), terminal.output()).toBe(0);
+    await local.succeed(synthesize);
+    expect(local.stack('platform')).toContain('shop-db-replica2');
+
+    const team = newProject();
+    await team.succeed(
+      `${program} init --name shop --hosts deploy@10.0.0.1,deploy@10.0.0.2 --hosts deploy@db3=10.0.0.3 --ci github ` +
+        `--bucket shop --endpoint s3.example.com --backend http://127.0.0.1:${ports[0]}/${++checkouts}`,
+    );
+    const workflow = join(team.folder, '.github/workflows/database.yml');
+    const { script = 'false', env = {} } = stepsOf('github', 'plan', secrets, workflow).at(-1) ?? {};
+    await team.succeed(script, { env });
+    expect(team.read('plan.md')).toContain('creates cluster shop');
+    expect(team.stack('production')).toContain('ssh://deploy@db3');
+
+    // one run of the compiler for both
+    writeFileSync(join(team.folder, 'local.ts'), local.read('main.ts'));
+    await team.succeed('node_modules/.bin/tsc');
+    const linted = await run('node', ['--import', 'tsx', 'test/tiers/actionlint.ts', workflow], { cwd: repository });
+    expect(linted.status, linted.output).toBe(0);
+  });
+});
+
+it('the example takes its machines from the output of Terraform', async () => {
+  const { folder, type } = newCheckout();
+  cpSync(join(repository, 'examples', 'machines-from-terraform'), folder, { recursive: true });
+  const edit = (path: string, from: string, to: string) => {
+    writeFileSync(join(folder, path), readFileSync(join(folder, path), 'utf8').replace(from, to));
+  };
+  edit('machines/main.tf', '1 = "10.0.0.1"', '4 = "10.0.0.4"');
+  edit('main.ts', "'age1…'", JSON.stringify(recipients[0]));
+  edit('main.ts', 'PgraftHost> = {}', "PgraftHost> = { 1: { ssh: 'deploy@10.0.0.1', state: 'lost' } }");
+  const save = blockIn('../examples/README.md', 'Machines that are declared in HCL');
+  const apply = 'terraform -chdir=machines init\nterraform -chdir=machines apply -auto-approve';
+  const { status, output } = await type(`set -e\n${apply}\n${save}node --import tsx main.ts`);
+  expect(status, output).toBe(0);
+  const { provider, removed } = JSON.parse(
+    readFileSync(join(folder, 'cdktf.out/stacks/production/cdk.tf.json'), 'utf8'),
+  ) as { provider: { docker: { alias: string; host: string }[] }; removed: unknown };
+  expect(provider.docker.map(({ alias, host }) => `${alias} ${host}`)).toEqual(
+    [1, 2, 3, 4].map((id) => `shop-production-machine-${id} ssh://deploy@10.0.0.${id}`),
+  );
+  expect(JSON.stringify(removed)).toContain('shop-production-primary');
 });

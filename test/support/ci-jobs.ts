@@ -61,9 +61,14 @@ export function copyExample(
   writeFileSync(join(folder, 'main.ts'), edit(main));
 }
 
-/** Without the steps that install programs. */
-export function stepsOf(service: 'github' | 'gitlab', name: JobName, given: Given): Step[] {
-  const file: unknown = parse(readFileSync(join(example, `${service}.yml`), 'utf8'));
+/** Without the steps that install programs. @param path of a workflow that was made from the example's */
+export function stepsOf(
+  service: 'github' | 'gitlab',
+  name: JobName,
+  given: Given,
+  path = join(example, `${service}.yml`),
+): Step[] {
+  const file: unknown = parse(readFileSync(path, 'utf8'));
   return service === 'github'
     ? githubSteps((file as { jobs: Record<JobName, GithubJob> }).jobs[name], given)
     : gitlabSteps(file as Record<string, GitlabJob>, name, given);

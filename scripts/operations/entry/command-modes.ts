@@ -45,6 +45,7 @@ export const commandModes: Readonly<Record<Command, Rules>> = {
   psql: always,
   logs: always,
   targets: always,
+  init: always,
   plan: always,
   deploy: always,
   switchover: withPrimary('to switch over from'),

@@ -8,7 +8,8 @@ import { TwoSites, type SiteName } from './two-sites.js';
 
 vi.setConfig({ testTimeout: 5 * 60_000, hookTimeout: 10 * 60_000 });
 
-type Name = keyof typeof commands;
+/** `init` works on no cluster. */
+type Name = Exclude<keyof typeof commands, 'init'>;
 /** The exit status and what is said; or a refusal because of the mode. */
 type Outcome = readonly [status: number, says: RegExp] | 'refuses';
 
@@ -70,7 +71,7 @@ beforeAll(async () => {
 afterAll(async () => sites.close());
 
 it('has a row for each command', () => {
-  expect(Object.keys(rows).sort()).toEqual(Object.keys(commands).sort());
+  expect([...Object.keys(rows), 'init'].sort()).toEqual(Object.keys(commands).sort());
 });
 
 describe('promote leaves the source alone', () => {

@@ -76,7 +76,7 @@ export const table: readonly Row[] = [
   {
     paths: ['examples/*'],
     checks: [...typescript, 'actionlint'],
-    tests: ['cluster/examples', 'hosts/from-ci', 'stack/installed-app', 'unit/scripts/plan/comment'],
+    tests: ['cluster/examples', 'hosts/from-ci', 'stack/installed-app', ...inside('unit/scripts', 'init plan/comment')],
   },
   { paths: ['monitoring/*'], checks: [], tests: ['support/monitoring-files'] },
   { paths: ['bench/*'], checks: [...typescript, 'shellcheck'] },

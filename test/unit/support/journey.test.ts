@@ -7,7 +7,8 @@ describe('the journey', () => {
   it('runs every command on a cluster, in .ci/run', () => {
     expect(acceptanceFiles()).toContain('cluster/journey/journey.test.ts');
     const tried = new Set(steps.flatMap((step) => step.commands));
-    expect([...tried].sort()).toEqual(Object.keys(commands).sort());
+    // init works on no cluster
+    expect([...tried, 'init'].sort()).toEqual(Object.keys(commands).sort());
   });
 
   it('keeps one cluster: each step needs what the one before it leaves', () => {

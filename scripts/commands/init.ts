@@ -1,0 +1,55 @@
+/** npx pgraft-cluster init: writes the files of a new app. It needs neither Docker nor Terraform. */
+import { commandName } from '../../base/commands.mjs';
+import { initProject } from '../init/init-project.js';
+import type { Flags } from '../init/values.js';
+import { openCommand } from '../lib/command-line.js';
+import { UserError } from '../lib/errors.js';
+import { seemsStandalone } from '../lib/own-stack.js';
+import { isInstalled, projectDirectory } from '../lib/paths.js';
+import { ask } from '../lib/question.js';
+
+/** A flag that takes a list may be repeated. */
+const list = (text: string, earlier?: string) => (earlier === undefined ? text : `${earlier},${text}`);
+
+export const command = openCommand('init')
+  .description(
+    'Write the files of an app that declares a cluster. Without --name, it asks for the name, the machines and the bucket. ' +
+      'It overwrites no file, and deploys nothing.',
+  )
+  .option('--name <name>', "the cluster's name, such as shop-db")
+  .option(
+    '--hosts <list>',
+    'one machine for each server, as in deploy@10.0.0.1,deploy@db2=10.0.0.2; without it, three servers run on this computer',
+    list,
+  )
+  .option('--bucket <name>', 'the S3 bucket for the backups; without it, the cluster has no backups')
+  .option('--endpoint <host>', "the host of the bucket's store, such as s3.eu-west-1.amazonaws.com")
+  .option('--region <name>', "the bucket's region; by default the one in Amazon's endpoint, or else us-east-1")
+  .option('--recipients <list>', 'public age keys that may restore the backups; without it, a key pair is made', list)
+  .option(
+    '--firewall <list>',
+    "also write the machines' firewall, for clients in these networks, as in 10.0.1.0/24",
+    list,
+  )
+  .option('--backend <url>', "keep Terraform's state in an HTTP backend, at <url>/<name>")
+  .option('--ci <service>', 'also write the workflow for github or gitlab; it needs --hosts and --backend')
+  .addHelpText(
+    'after',
+    `\nExample: ${commandName('init', '--name', 'shop-db')}\nMore: docs/reference/commands.md#init`,
+  );
+
+export async function run(): Promise<number> {
+  if (!isInstalled)
+    throw new UserError(
+      'init writes an app of your own, and this directory has the sources of pgraft-cluster; ' +
+        'install the package in another directory and run init there, as in docs/guide/own-stack.md',
+    );
+  // the commands would go on to take that cluster, and not the one of the new app
+  if (seemsStandalone('pgraft'))
+    throw new UserError('this directory has the standalone cluster pgraft; run init in another directory');
+  const onTerminal = async (question: string) =>
+    ask(question, { output: process.stderr, interrupted: 'nothing was written' });
+  const hasTerminal = process.stdin.isTTY && process.stderr.isTTY;
+  console.log(await initProject(projectDirectory, command.opts<Flags>(), hasTerminal ? onTerminal : undefined));
+  return 0;
+}

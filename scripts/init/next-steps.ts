@@ -1,0 +1,66 @@
+/** What the user has to do after `init`. Pure. */
+import { keyFile } from './age-key.js';
+import { firewallPaths } from './firewall.js';
+import type { Project } from './values.js';
+
+export interface Circumstances {
+  /** The command that installs the packages which `init` has added to package.json; undefined if it added none. */
+  readonly install: string | undefined;
+  /** The directory has the private key of the backups. */
+  readonly hasKey: boolean;
+  /** package.json names the package's tarball outside the directory, where a CI runner does not find it. */
+  readonly isPackageOutside: boolean;
+}
+
+/** The package is not on npm. Without this flag, npx would run a stranger's package of its name, with the user's secrets. */
+const program = 'npx --no-install pgraft-cluster';
+const manual = 'node_modules/pgraft-cluster/';
+
+export function nextSteps(project: Project, circumstances: Circumstances): string[] {
+  const steps = stepsOf(project, circumstances).flatMap(([text = '', ...commands], index) => [
+    `${index + 1}. ${text}`,
+    ...commands.map((command) => `     ${command}`),
+  ]);
+  return [...warningsOf(project), 'Next steps:', ...steps, '', `The manual is in ${manual}docs/.`];
+}
+
+function warningsOf({ hosts, bucket }: Project): string[] {
+  if (hosts === undefined) return [];
+  return [
+    ...(hosts.length < 3 ? ['Warning: with fewer than three machines, the loss of one stops all writes.', ''] : []),
+    ...(bucket === undefined
+      ? ['Warning: this cluster has no backups. To add them, see docs/guide/backups.md.', '']
+      : []),
+  ];
+}
+
+/** Each is a sentence, followed by its commands. */
+function stepsOf(project: Project, { install, hasKey, isPackageOutside }: Circumstances): string[][] {
+  const { hosts, bucket, firewall, backend, ci } = project;
+  const variables = [
+    ...(bucket === undefined ? [] : ['PGRAFT_S3_KEY', 'PGRAFT_S3_SECRET']),
+    ...(backend === undefined ? [] : ['TF_HTTP_USERNAME', 'TF_HTTP_PASSWORD']),
+  ];
+  const ports =
+    firewall === undefined
+      ? "Close the machines' ports, which are open to all who reach them. init writes the rules if you add --firewall."
+      : `Install ${firewallPaths.rules} and ${firewallPaths.unit} on each machine.`;
+  const deploy = [...variables.map((name) => `${name}=…`), program, 'deploy'].join(' ');
+  return [
+    install !== undefined && ['Install the packages that were added to package.json:', install],
+    hosts !== undefined && ['Install Docker on each machine. See docs/guide/production.md#1-prepare-the-machines.'],
+    hosts !== undefined && [`${ports} See docs/guide/production.md#2-close-the-ports.`],
+    bucket !== undefined && [`Create the bucket ${bucket} and its S3 keys. See docs/guide/bucket.md.`],
+    hasKey && [
+      `Copy ${keyFile} to a safe place. Git ignores it, and you need it to recover from the loss of all servers.`,
+    ],
+    ci === undefined && ['Create the cluster:', deploy],
+    ci !== undefined &&
+      isPackageOutside && [
+        "Copy the package's .tgz file into this directory and install it from there, so that CI has it.",
+      ],
+    ci !== undefined && ['Give the workflow its secrets. See docs/guide/team.md#2-give-the-secrets-to-main-alone.'],
+    ci !== undefined && ['Commit the files, and push them to the branch main. The workflow then creates the cluster.'],
+    ['Look at its status:', `${program} status`],
+  ].filter((step) => step !== false);
+}

@@ -1,0 +1,164 @@
+/** Reads what `init` was given, by the rules of the settings that the values become. Pure. */
+import { isIP } from 'node:net';
+import type * as z from 'zod';
+import { normalized, rangeMistake } from '../../cluster/address-ranges.js';
+import { machinesOf, type Machine } from '../../cluster/hosts.js';
+import { s3Store } from '../../cluster/settings/backup.js';
+import { SettingsError } from '../../cluster/settings/checks.js';
+import { hostsSettings } from '../../cluster/settings/hosts.js';
+import { readList } from '../../cluster/settings/list.js';
+import { recipientList } from '../../cluster/settings/recipients.js';
+import { prefix } from '../../cluster/settings/types.js';
+import { cut } from '../lib/command-line.js';
+
+export type Service = 'github' | 'gitlab';
+
+/** By the names of their flags. */
+interface AllValues {
+  readonly name: string;
+  readonly hosts: readonly Machine[];
+  readonly bucket: string;
+  readonly endpoint: string;
+  readonly region: string;
+  readonly recipients: readonly string[];
+  /** The clients' networks. */
+  readonly firewall: readonly string[];
+  readonly backend: string;
+  readonly ci: Service;
+}
+
+export type Flag = keyof AllValues;
+export type Flags = { readonly [F in Flag]?: string };
+export type Values = Partial<AllValues>;
+export type Project = Values & Pick<AllValues, 'name'>;
+
+/** Each throws a SettingsError whose mistakes have the value, the cause and the fix. */
+const readers: { readonly [F in Flag]: (text: string) => AllValues[F] } = {
+  name: (text) => parsed(prefix, text, () => text),
+  hosts: readMachines,
+  bucket: (text) => plainName(s3Store.shape.bucket, text, "the bucket's name alone, such as shop"),
+  endpoint: (text) => parsed(s3Store.shape.endpoint, text, () => text),
+  region: (text) => plainName(s3Store.shape.region, text, 'a region such as eu-west-1'),
+  recipients: (text) => parsed(recipientList, readList(text), ([index]) => readList(text)[Number(index)] ?? text),
+  firewall: readNetworks,
+  backend: readBackend,
+  ci: (text) =>
+    text === 'github' || text === 'gitlab' ? text : refuse(text, 'no such service; choose github or gitlab'),
+};
+
+/** The flags that have no effect without others. */
+const needs: Readonly<Partial<Record<Flag, Flags>>> = {
+  bucket: { endpoint: 'the host of its store, such as s3.eu-west-1.amazonaws.com' },
+  endpoint: { bucket: 'the name of the bucket' },
+  region: { bucket: 'the name of the bucket' },
+  recipients: { bucket: 'the bucket for the backups that these keys may restore' },
+  firewall: { hosts: 'the machines that get the firewall' },
+  ci: {
+    hosts: 'the machines, because a cluster on a CI runner would end with its job',
+    backend: "the URL of a backend for Terraform's state, because a CI runner keeps no file",
+  },
+};
+
+/** @throws SettingsError with every mistake, each after the name of its flag */
+export function readFlags(flags: Flags): Values {
+  const mistakes: string[] = [];
+  const values = (Object.entries(flags) as [Flag, string][]).map(([flag, text]) => {
+    try {
+      return readValue(flag, text);
+    } catch (error) {
+      if (!(error instanceof SettingsError)) throw error;
+      mistakes.push(...error.mistakes.map((mistake) => `--${flag} ${mistake}`));
+      return {};
+    }
+  });
+  if (mistakes.length > 0) throw new SettingsError(mistakes);
+  return values.reduce((all, one) => ({ ...all, ...one }), {});
+}
+
+/** @throws SettingsError */
+export function readValue(flag: Flag, text: string): Values {
+  return { [flag]: readers[flag](text.trim()) };
+}
+
+/** @throws SettingsError if a value lacks another one */
+export function completed({ name, ...values }: Values): Project {
+  const mistakes = (Object.keys(values) as Flag[]).flatMap((flag) =>
+    Object.entries(needs[flag] ?? {})
+      .filter(([needed]) => !(needed in values))
+      .map(([needed, what]) => `--${flag} needs --${needed}; give it ${what}`),
+  );
+  if (name === undefined)
+    mistakes.unshift("init has no terminal on which to ask for the cluster's name; give it as in --name shop-db");
+  if (name === undefined || mistakes.length > 0) throw new SettingsError(mistakes);
+  const region = values.region ?? amazonRegion(values.endpoint);
+  return { name, ...values, ...(region !== undefined && { region }) };
+}
+
+/** Amazon refuses a request that is signed for another region than that of its endpoint. */
+export function amazonRegion(endpoint = ''): string | undefined {
+  return /[.-]([a-z]{2}(?:-[a-z]+)+-\d+)\.amazonaws\.com(?:\.cn)?(?::\d+)?$/.exec(endpoint)?.[1];
+}
+
+function readMachines(text: string): readonly Machine[] {
+  const items = readList(text);
+  const entries = items.map((item, index) => {
+    const [, ssh, address] = /^(.*?)=(.*)$/.exec(item) ?? [];
+    return [index + 1, ssh === undefined ? item : { ssh, address }] as const;
+  });
+  const { data: hosts, error } = hostsSettings.safeParse(Object.fromEntries(entries));
+  if (error === undefined) return machinesOf({ hosts }) ?? [];
+  // the setting's advice is in the form of the prop
+  const asItem = (advice: string) => advice.replace(/\{"ssh": "(.*)", "address": "(.*)"\}/, '$1=$2');
+  throw new SettingsError(
+    error.issues.map(({ path: [id], message }) => mistake(items[Number(id) - 1] ?? text, asItem(message))),
+  );
+}
+
+function readNetworks(text: string): readonly string[] {
+  const ranges = readList(text);
+  if (ranges.length === 0) refuse(text, "no network; write your clients' network, such as 10.0.1.0/24");
+  const mistakes = ranges.flatMap((range) => {
+    const isIPv6 = isIP(range.replace(/\/.*/, '')) === 6;
+    const cause = isIPv6
+      ? 'the machines listen on IPv4 only; write a network such as 10.0.1.0/24'
+      : rangeMistake(range);
+    return cause === undefined ? [] : [mistake(range, cause)];
+  });
+  if (mistakes.length > 0) throw new SettingsError(mistakes);
+  return normalized(ranges);
+}
+
+function readBackend(text: string): string {
+  // it may have a password or a token, so the message does not repeat it
+  if (/[@?#]/.test(text))
+    throw new SettingsError([
+      'has a login, a query or a fragment, and main.ts must have no secret; ' +
+        'write the URL without it, and give the login in TF_HTTP_USERNAME and TF_HTTP_PASSWORD',
+    ]);
+  if (!/^https?:\/\//i.test(text) || !URL.canParse(text))
+    refuse(text, 'not the URL of an HTTP backend; write one such as https://state.example.com');
+  return new URL(text).href.replace(/\/+$/, '');
+}
+
+/** The settings leave it to the store to refuse a URL such as s3://shop/backups, which is late for a new project. */
+function plainName(schema: z.ZodType<string>, text: string, what: string): string {
+  const name = parsed(schema, text, () => text);
+  return /^[\w-]+$/.test(name)
+    ? name
+    : refuse(text, `has other characters than letters, digits, "-" and "_"; write ${what}`);
+}
+
+/** @param partAt the text that the user gave for a path within `value` */
+function parsed<T>(schema: z.ZodType<T>, value: unknown, partAt: (path: readonly PropertyKey[]) => string): T {
+  const result = schema.safeParse(value);
+  if (result.success) return result.data;
+  throw new SettingsError(result.error.issues.map(({ path, message }) => mistake(partAt(path), message)));
+}
+
+function refuse(text: string, cause: string): never {
+  throw new SettingsError([mistake(text, cause)]);
+}
+
+function mistake(text: string, cause: string): string {
+  return `${JSON.stringify(cut(text))}: ${cause}`;
+}
