@@ -58,7 +58,7 @@ export function readPackageFile(directory: string): PackageFile {
   }
   const { data, error } = manifest.safeParse(content);
   if (data === undefined) throw new UserError(`package.json: ${messageOf(z.prettifyError(error))}; correct it`);
-  const all = Object.fromEntries(Object.values(data).flatMap((list) => Object.entries(list ?? {})));
+  const all = Object.fromEntries(Object.values(data).flatMap((list) => Object.entries(list)));
   return { text, content: content as PackageFile['content'], versions: all };
 }
 
