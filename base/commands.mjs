@@ -3,6 +3,7 @@ import { isInstalled } from './directories.mjs';
 import { SetupError } from './setup-error.mjs';
 
 const deploying = {
+  init: 'write the files of a new app that declares a cluster',
   plan: 'show what a deploy would do to the cluster, and change nothing',
   deploy: 'review your change, and then create or change the cluster',
   start: 'start stopped servers and repair the cluster; a standalone cluster is also deployed',
