@@ -12,7 +12,7 @@ import type { LocateOptions } from './locate-archive.js';
 /** The store of an archive; no `s3` means the cluster's volume. */
 export type Store = Pick<Archive, 's3'>;
 
-type Reader = Pick<LocateOptions, 'server' | 'end'>;
+type Reader = Pick<LocateOptions, 'end'> & { readonly server: () => Promise<{ readonly image: string }> };
 
 /** The system identifiers before and after a major upgrade. */
 export interface Upgrade {
