@@ -18,12 +18,14 @@ export function withoutClusterResources(plan: string, own: ClusterResources): st
   const lines = plan.split('\n');
   const shown: string[] = [];
   const hidden = new Set<string>();
+  // what was changed outside of Terraform stands above a rule, and the review does not cover it
+  const rule = lines.findIndex((line) => /^─{20,}$/.test(line));
   let place = 0;
   for (let index = 0; index < lines.length; index += 1) {
     const line = lines[index] ?? '';
     const [, former, moved] = resourceHeading.exec(line) ?? [];
     const address = moved ?? former ?? '';
-    const end = own.has(address) ? endOfResource(lines, index) : undefined;
+    const end = index > rule && own.has(address) ? endOfResource(lines, index) : undefined;
     if (end === undefined) {
       shown.push(line);
       continue;

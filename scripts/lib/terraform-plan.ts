@@ -114,8 +114,11 @@ export function terraformErrors(stderr: string): string {
 /** The output of `terraform plan` without the refresh messages and the closing instructions. */
 export function changesOnly(text: string): string {
   const lines = text.split('\n').filter((line) => !/: (Refreshing state\.\.\.|Reading\.\.\.|Read complete)/.test(line));
-  const end = lines.findIndex((line) => /^─{20,}$/.test(line));
-  return (end === -1 ? lines : lines.slice(0, end)).join('\n').trim();
+  // another rule stands between the changes that were made outside of Terraform and the plan
+  return lines
+    .join('\n')
+    .replace(/^─{20,}\n+Saved the plan to:[^]*/m, '')
+    .trim();
 }
 
 /** The API version of Docker 20.10, the oldest supported engine. */

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { shownOfApply, withoutClusterResources } from '../../../../scripts/app/quiet-lines.js';
+import { changesOnly } from '../../../../scripts/lib/terraform-plan.js';
 import type { ClusterResources } from '../../../../scripts/plan/clusters.js';
 
 /** What Terraform 1.11 printed for a deploy that raised max_connections of cluster shop. */
@@ -38,6 +39,28 @@ Plan: 14 to add, 0 to change, 14 to destroy.`);
   it('hides nothing after a resource whose end it does not find', () => {
     const unknown = '  # docker_container.shop-primary is new in kind\n\n  # aws_instance.db will be destroyed\n    }';
     expect(withoutClusterResources(unknown, own)).toBe(unknown);
+  });
+});
+
+describe('the plan after changes outside of Terraform', () => {
+  /** What Terraform 1.11 printed after two volumes were deleted. */
+  const printed = readFileSync(join(import.meta.dirname, 'recorded-drift.txt'), 'utf8');
+  const whole = printed.slice(printed.indexOf('Note: Objects'), printed.lastIndexOf('\n\n─'));
+
+  it('has those changes and the actions, with or without closing instructions', () => {
+    expect(changesOnly(printed)).toBe(whole);
+    expect(changesOnly(`${whole}\n`)).toBe(whole);
+  });
+
+  it("hides only the actions on the cluster's resources", () => {
+    const ours = resourcesOf('shop', ['docker_volume.shop-primary_data', 'terraform_data.shop-join']);
+    expect(withoutClusterResources(whole, ours).match(/(?<=^ {2}# )\w.*/gm)).toEqual([
+      'docker_volume.shop-primary_data has been deleted',
+      'docker_volume.uploads has been deleted',
+      'docker_volume.uploads will be created',
+      'terraform_data.old will be destroyed',
+      'Not shown: 2 resources that the review above covers.',
+    ]);
   });
 });
 
