@@ -140,10 +140,8 @@ function readinessReason(view: ClusterView, primary: NodeView): string | undefin
 function readyStandbys(view: ClusterView, primary: NodeView): NodeView[] {
   // What keeps a standby from streaming now, such as a refused login, would keep it from confirming the next primary's
   // commits too. If commits wait already, confirmationReason() reports it.
-  const commitsWait = confirmationReason(view, primary) !== undefined;
-  return others(view, primary).filter(
-    (node) => isReady(node) && (commitsWait || streamOf(primary, node) !== undefined),
-  );
+  const isWaiting = commitsWait(view, primary);
+  return others(view, primary).filter((node) => isReady(node) && (isWaiting || streamOf(primary, node) !== undefined));
 }
 
 /** The server votes, and can be promoted or confirm commits. A Raft message means that its role is blocked. */
@@ -155,6 +153,10 @@ function settingReason(view: ClusterView, { container, raft }: NodeView): string
   if (raft.available && raft.message !== undefined) return `${container}: ${raft.message}`;
   if (synchronousSetOf(view)?.inForce === true) return undefined;
   return `${container}: its list of standbys that must confirm commits is not in force yet; it usually takes a moment; if it lasts, see ${commandName('logs')}`;
+}
+
+export function commitsWait(view: ClusterView, primary: NodeView): boolean {
+  return confirmationReason(view, primary) !== undefined;
 }
 
 /** A commit reaches a majority only while enough standbys confirm it. */

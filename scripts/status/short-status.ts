@@ -11,7 +11,7 @@ import {
   type NodeView,
 } from '../access/view.js';
 import { terminalLine } from '../lib/terminal-text.js';
-import { failoverSafety, failoverSentence } from './failover.js';
+import { commitsWait, failoverSafety, failoverSentence } from './failover.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
 import { healthSentence, problemOf, problemsOf, quorumOf, votersOf } from './health.js';
 import { remarksOf } from './remarks.js';
@@ -25,10 +25,11 @@ export function shortStatus(view: ClusterView, colours: Paint = plain): string {
   const paint = escaping(colours);
   const problems = problemsOf(view);
   const verdict = `Cluster ${view.prefix} is ${verdictOf(view)}`;
-  const findings =
-    problems.length === 0
-      ? [paint.good(verdict), ...failoverWarning(view).map(paint.notable)]
-      : [verdict, ...problems.map((problem) => `- ${problem}`)].map(paint.bad);
+  const findings = [
+    (problems.length === 0 ? paint.good : paint.bad)(verdict),
+    ...problems.map((problem) => paint.bad(`- ${problem}`)),
+    ...failoverWarning(view).map(paint.notable),
+  ];
   const blocks = [findings, serverTable(view, paint), omittedWarnings(view).map(paint.notable)];
   return blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
 }
@@ -41,11 +42,16 @@ function verdictOf(view: ClusterView): string {
   );
   if (standbyOf(view) !== undefined || up >= needed || up + unasked.length < needed) return healthSentence(view);
   const primary = primaryOf(view);
-  const writes = primary ? `${primary.container} accepts writes` : 'whether the cluster accepts writes is not known';
+  const writes =
+    primary === undefined
+      ? 'whether the cluster accepts writes is not known'
+      : commitsWait(view, primary)
+        ? `commits wait on ${primary.container}`
+        : `${primary.container} accepts writes`;
   return `not healthy: ${up} of ${voters} servers ${up === 1 ? 'answers' : 'answer'}, and ${writes}`;
 }
 
-/** A cluster is healthy also while its failover is paused, and the verdict alone would say that a server may fail. */
+/** A paused failover is not among the problems, and the verdict alone would say that a server may fail. */
 function failoverWarning(view: ClusterView): string[] {
   if (standbyOf(view) !== undefined || quorumOf(view).spare === 0 || failoverSafety(view).safe) return [];
   return [`Failover safe now: ${failoverSentence(view)}`];
@@ -114,7 +120,7 @@ function stateOf(view: ClusterView, node: NodeView): string {
   if (whyBusy(node) !== undefined) return 'busy';
   if (!postgres.accepting) return whyNotServing(view, node);
   const primary = primaryOf(view);
-  if (primary?.id === node.id) return 'accepts writes';
+  if (primary?.id === node.id) return commitsWait(view, primary) ? 'commits wait' : 'accepts writes';
   if (!postgres.inRecovery) return raft.available && raft.writable ? 'deposed' : 'refuses commits';
   const facts = followFactsOf(node);
   if (facts?.paused !== undefined) return 'replay paused';

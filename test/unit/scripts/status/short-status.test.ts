@@ -77,6 +77,22 @@ pgraft-replica2  standby  streaming       2.0 KiB`);
     expect(shortStatus(view).split('\n')[1]).toMatch(/^Failover safe now: no: .*paused/);
   });
 
+  it('shows a paused failover beside a problem', () => {
+    const paused = withAll(healthyView(3), ({ raft }) => ({ raft: { ...raft, failoverEnabled: false } }));
+    const lines = shortStatus({ ...paused, accessProblems: ['a rule is wrong'] }).split('\n');
+    expect(lines.slice(1, 3)).toEqual(['- a rule is wrong', expect.stringMatching(/^Failover safe now: no: .*paused/)]);
+  });
+
+  it.each([
+    [0, 'commits wait'],
+    [1, 'accepts writes'],
+  ])('says of a primary with %i confirming standbys: %s', (count, told) => {
+    const view = withAll(healthyView(3), ({ postgres }) =>
+      postgres.accepting ? { postgres: { ...postgres, streams: postgres.streams.slice(0, count) } } : {},
+    );
+    expect(rows(view)[0]).toBe(`primary | ${told} | -`);
+  });
+
   it('counts the warnings that it leaves out', () => {
     const view = withAll(healthyView(3), ({ id, postgres }) => ({
       postgres: { ...postgres, ...(id > 1 && { slow: true }) },
@@ -131,7 +147,7 @@ describe('the short status in other modes', () => {
 
   it('gives the lag of a standby cluster as a time', () => {
     const view = following({}, { lag: 65 });
-    expect(verdict(view)).toBe('Cluster pgraft is healthy: a standby of cluster east, which accepts no writes');
+    expect(verdict(view)).toBe('Cluster pgraft is healthy: a standby of cluster east; it accepts no writes');
     expect(rows(view)).toEqual(['standby | accepts reads | 0s', 'standby | accepts reads | 1m 5s']);
   });
 
