@@ -16,14 +16,28 @@ export interface Recipients {
 /** It makes a key pair only if the directory has none, so that a second run has the same result as the first. */
 export async function recipientsFor(directory: string): Promise<Recipients> {
   // the user may have taken the private key to a safe place
-  const declared = recipientList.safeParse(textOfFile(join(directory, 'main.ts'))?.match(/\bage1\w{58}\b/g));
-  if (declared.success) return { recipients: declared.data };
+  const declared = declaredRecipients(directory);
+  if (declared !== undefined) return { recipients: declared };
   const found = textOfFile(join(directory, keyFile));
   if (found !== undefined) return { recipients: await publicKeysOf(found), change: { path: keyFile, action: 'keep' } };
   const key = await generateX25519Identity();
   const recipient = await identityToRecipient(key);
   const change = newFile(directory, keyFile, `# public key: ${recipient}\n${key}\n`);
   return { recipients: [recipient], change: change.action === 'create' ? { ...change, isSecret: true } : change };
+}
+
+/** For a user who is told to move main.ts away, which may be the only file that has the public keys. */
+export function keepKeysAdvice(directory: string): string[] {
+  const declared = declaredRecipients(directory);
+  if (declared === undefined) return [];
+  return [
+    `main.ts has the public keys of your backups. To keep them, give the next run --recipients ${declared.join(',')} ` +
+      'with --bucket; otherwise init may make a new key pair, which cannot restore the backups that you have',
+  ];
+}
+
+function declaredRecipients(directory: string): readonly string[] | undefined {
+  return recipientList.safeParse(textOfFile(join(directory, 'main.ts'))?.match(/\bage1\w{58}\b/g)).data;
 }
 
 async function publicKeysOf(text: string): Promise<readonly string[]> {

@@ -33,6 +33,7 @@ export function stackOf({ hosts }: Project): string {
 
 export function mainTs(project: Project): string {
   const isLocal = project.hosts === undefined;
+  const isIdTaken = takenIds.includes(project.name);
   return [
     `import { App, ${project.backend === undefined ? '' : 'HttpBackend, '}TerraformStack } from 'cdktf';`,
     ...(isLocal ? ["import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';"] : []),
@@ -42,13 +43,17 @@ export function mainTs(project: Project): string {
     `const stack = new TerraformStack(app, '${stackOf(project)}');`,
     ...backendLines(project),
     ...(isLocal ? providerLines : []),
-    `new PgraftCluster(stack, ${literal(project.name)}, {`,
+    `new PgraftCluster(stack, ${literal(isIdTaken ? `${project.name}-cluster` : project.name)}, {`,
+    ...(isIdTaken ? [`  prefix: ${literal(project.name)},`] : []),
     ...indented(propLines(project)),
     '});',
     'app.synth();',
     '',
   ].join('\n');
 }
+
+/** The ids of the provider, and of the backend that CDKTF gives to every stack. */
+const takenIds = ['docker', 'backend'];
 
 const providerLines = [
   "new DockerProvider(stack, 'docker');",

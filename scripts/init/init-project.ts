@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { SettingsError } from '../../cluster/settings/checks.js';
 import { orUndefined } from '../lib/errors.js';
 import { gitignoreChange, packageChange, readPackageFile } from './additions.js';
-import { recipientsFor, type Recipients } from './age-key.js';
+import { keepKeysAdvice, recipientsFor, type Recipients } from './age-key.js';
 import { appCommand, cdktfJson, mainTs, tsconfigJson } from './app-files.js';
 import { makeChange, newFile, type Change } from './changes.js';
 import { firewallPaths, firewallRules, firewallUnit } from './firewall.js';
@@ -33,11 +33,16 @@ export async function initProject(directory: string, flags: Flags, ask?: Ask): P
     ...newFiles(directory, { ...project, ...(key && { recipients: key.recipients }) }),
     packages,
   ];
-  const refusals = changes.flatMap((one) => (one.action === 'refuse' ? `${one.path} ${one.cause}` : []));
+  const refusals = changes.flatMap((one) =>
+    one.action === 'refuse'
+      ? [`${one.path} ${one.cause}`, ...(one.path === 'main.ts' ? keepKeysAdvice(directory) : [])]
+      : [],
+  );
   if (refusals.length > 0) throw new SettingsError([...refusals, 'init overwrites no file, and has written nothing']);
   for (const change of changes) makeChange(directory, change);
   const steps = nextSteps(project, {
-    install: packages.action === 'extend' ? `${managerOf(directory)} install` : undefined,
+    manager: managerOf(directory),
+    hasNewPackages: packages.action === 'extend',
     hasKey: key?.change !== undefined,
     isPackageOutside: /^file:(\.\.|\/|~)/.test(packageFile.versions['pgraft-cluster'] ?? ''),
   });

@@ -2,10 +2,13 @@
 import { keyFile } from './age-key.js';
 import { firewallPaths } from './firewall.js';
 import type { Project } from './values.js';
+import { workflowPaths } from './workflow.js';
 
 export interface Circumstances {
-  /** The command that installs the packages which `init` has added to package.json; undefined if it added none. */
-  readonly install: string | undefined;
+  /** The project's package manager. */
+  readonly manager: string;
+  /** `init` has added packages to package.json. */
+  readonly hasNewPackages: boolean;
   /** The directory has the private key of the backups. */
   readonly hasKey: boolean;
   /** package.json names the package's tarball outside the directory, where a CI runner does not find it. */
@@ -21,21 +24,28 @@ export function nextSteps(project: Project, circumstances: Circumstances): strin
     `${index + 1}. ${text}`,
     ...commands.map((command) => `     ${command}`),
   ]);
-  return [...warningsOf(project), 'Next steps:', ...steps, '', `The manual is in ${manual}docs/.`];
+  return [...warningsOf(project, circumstances), 'Next steps:', ...steps, '', `The manual is in ${manual}docs/.`];
 }
 
-function warningsOf({ hosts, bucket }: Project): string[] {
+function warningsOf({ hosts, bucket, ci }: Project, { manager }: Circumstances): string[] {
   if (hosts === undefined) return [];
   return [
     ...(hosts.length < 3 ? ['Warning: with fewer than three machines, the loss of one stops all writes.', ''] : []),
     ...(bucket === undefined
       ? ['Warning: this cluster has no backups. To add them, see docs/guide/backups.md.', '']
       : []),
+    ...(ci !== undefined && manager !== 'npm'
+      ? [
+          `Warning: ${workflowPaths[ci]} runs "npm ci", which needs npm's lock file, but this project uses ${manager}. ` +
+            `Edit the workflow so that it sets up ${manager} and installs with it.`,
+          '',
+        ]
+      : []),
   ];
 }
 
 /** Each is a sentence, followed by its commands. */
-function stepsOf(project: Project, { install, hasKey, isPackageOutside }: Circumstances): string[][] {
+function stepsOf(project: Project, { manager, hasNewPackages, hasKey, isPackageOutside }: Circumstances): string[][] {
   const { hosts, bucket, firewall, backend, ci } = project;
   const variables = [
     ...(bucket === undefined ? [] : ['PGRAFT_S3_KEY', 'PGRAFT_S3_SECRET']),
@@ -47,18 +57,22 @@ function stepsOf(project: Project, { install, hasKey, isPackageOutside }: Circum
       : `Install ${firewallPaths.rules} and ${firewallPaths.unit} on each machine.`;
   const deploy = [...variables.map((name) => `${name}=…`), program, 'deploy'].join(' ');
   return [
-    install !== undefined && ['Install the packages that were added to package.json:', install],
+    hasNewPackages && ['Install the packages that were added to package.json:', `${manager} install`],
     hosts !== undefined && ['Install Docker on each machine. See docs/guide/production.md#1-prepare-the-machines.'],
     hosts !== undefined && [`${ports} See docs/guide/production.md#2-close-the-ports.`],
     bucket !== undefined && [`Create the bucket ${bucket} and its S3 keys. See docs/guide/bucket.md.`],
     hasKey && [
-      `Copy ${keyFile} to a safe place. Git ignores it, and you need it to recover from the loss of all servers.`,
+      `Copy ${keyFile} to a safe place, and overwrite no older key there. Git ignores it, and you need it to recover from the loss of all servers.`,
     ],
     ci === undefined && ['Create the cluster:', deploy],
     ci !== undefined &&
       isPackageOutside && [
         "Copy the package's .tgz file into this directory and install it from there, so that CI has it.",
       ],
+    ci !== undefined && ['Make sure that the CI runners can reach the machines by SSH.'],
+    ci !== undefined && [
+      'Create two logins in the backend: "review", which can only read the state, and "deploy", which can write and lock it.',
+    ],
     ci !== undefined && ['Give the workflow its secrets. See docs/guide/team.md#2-give-the-secrets-to-main-alone.'],
     ci !== undefined && ['Commit the files, and push them to the branch main. The workflow then creates the cluster.'],
     ['Look at its status:', `${program} status`],

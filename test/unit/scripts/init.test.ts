@@ -106,6 +106,11 @@ describe('what init writes', () => {
     expect(read('firewall/pgraft.nft')).toContain('ip saddr { 10.2.0.0/16, 10.3.0.7/32 } tcp');
   });
 
+  it.each(['backend', 'docker'])('gives the cluster %s an id that no other construct has', async (name) => {
+    await init({ name });
+    expect(read('main.ts')).toContain(`new PgraftCluster(stack, '${name}-cluster', {\n  prefix: '${name}',\n`);
+  });
+
   it("has the region of Amazon's endpoint", async () => {
     await init({ ...withBucket, endpoint: 'https://s3.eu-central-1.amazonaws.com/' });
     expect(read('main.ts')).toContain("endpoint: 's3.eu-central-1.amazonaws.com', region: 'eu-central-1' }");
@@ -167,6 +172,16 @@ describe('the private key', () => {
     write('age-key.txt', `# created: today\r\n${privateKey}\r\n`);
     await init(withBucket);
     expect(read('main.ts')).toContain(publicKey);
+  });
+
+  it('stays the same for a user who has taken it away and follows the refusal of main.ts', async () => {
+    await init(withBucket);
+    const first = await keyInFile();
+    rmSync(join(directory, 'age-key.txt'));
+    const recipients = /--recipients (age1\w+)/.exec(await refusalOf(everything))?.[1] ?? 'none';
+    rmSync(join(directory, 'main.ts'));
+    expect(await init({ ...everything, recipients })).not.toContain('age-key.txt');
+    expect(read('main.ts')).toContain(`recipients: ['${first}']`);
   });
 
   it('is not quoted if it is damaged', async () => {
@@ -322,6 +337,19 @@ describe('the next steps', () => {
     expect(await init(local)).toMatch(
       /1\. Install.*\n +pnpm install\n2\. .*\n +npx --no-install pgraft-cluster deploy\n/,
     );
+  });
+
+  it.each([
+    ['pnpm-lock.yaml', 'pnpm'],
+    ['yarn.lock', 'yarn'],
+    ['package-lock.json', undefined],
+  ])('warn of "npm ci" only if that does not read %s', async (lock, manager) => {
+    write(lock, '');
+    expect(/^Warning: .*"npm ci".* uses (\w+)/m.exec(await init(everything))?.[1]).toBe(manager);
+  });
+
+  it('name what the workflow needs of the runners and the backend', async () => {
+    expect(await init(everything)).toMatch(/runners can reach the machines by SSH[^]*"review".*"deploy"[^]*Commit/);
   });
 
   it('name what a cluster on machines lacks', async () => {
