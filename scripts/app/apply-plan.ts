@@ -1,6 +1,8 @@
 /** Applies the saved plan of a user's stack, with all of Terraform's output or with only what matters on a terminal. */
+import { randomUUID } from 'node:crypto';
+import { accessSync, constants, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { InterruptedError, UserError } from '../lib/errors.js';
+import { InterruptedError, orUndefined, UserError } from '../lib/errors.js';
 import { withFollowedFile } from '../lib/followed-file.js';
 import { hookErrorsVariable, takeHookErrors } from '../lib/hook-errors.mjs';
 import { runToCompletion, type Ended } from '../lib/interruption.js';
@@ -22,18 +24,24 @@ type SavedPlan = Pick<AppPlan, 'terraform' | 'env' | 'file' | 'own'> & {
  * @throws UserError when Terraform fails; InterruptedError
  */
 export async function applyPlan(plan: SavedPlan, log?: DeployLog): Promise<void> {
-  const { status, interruptedBy, causes } = await (log ? applyQuietly(plan, log) : applyVerbosely(plan));
+  const { status, interruptedBy, causes, lacksError } = await (log ? applyQuietly(plan, log) : applyVerbosely(plan));
   if (log) console.log(`\n${log.whereabouts()}`);
   if (status === 0) return;
   if (interruptedBy !== undefined)
     throw new InterruptedError(interruptedBy, 'interrupted: what was made so far stays; the next deploy resumes');
-  const failure = `${plan.terraform} apply of stack ${plan.stack.name} failed; see the error above`;
+  const advice = lacksError
+    ? 'it has shown no error. Its output may have been lost, as on a full disk, and its state may not have been saved. ' +
+      `Before you deploy again, check the free space, and look for errored.tfstate in ${plan.stack.directory}`
+    : 'see the error above';
+  const failure = `${plan.terraform} apply of stack ${plan.stack.name} failed; ${advice}`;
   throw new UserError([...causes, failure].join('\n'));
 }
 
 interface Applied extends Ended {
   /** The errors of the hooks. Terraform buries them in its own errors, or suppresses them beside a sensitive value. */
   readonly causes: readonly string[];
+  /** Terraform's output was read, and had no error. */
+  readonly lacksError: boolean;
 }
 
 function commandFor({ terraform, stack, env, file }: SavedPlan, colours: boolean) {
@@ -43,7 +51,21 @@ function commandFor({ terraform, stack, env, file }: SavedPlan, colours: boolean
 
 async function applyVerbosely(plan: SavedPlan): Promise<Applied> {
   const command = commandFor(plan, hasColours(process.stdout.isTTY, plan.env));
-  return { ...(await runToCompletion(command, console.error)), causes: [] };
+  return { ...(await runToCompletion(command, console.error)), causes: [], lacksError: false };
+}
+
+const sharedMemory = '/dev/shm';
+/** Bytes. A container may have very little shared memory. */
+const roomForOutput = 32 * 1024 ** 2;
+
+/** In memory if possible, so that a full disk does not swallow the error which says that the state was not saved. */
+function outputPath(fallback: string): string {
+  const room = orUndefined(() => {
+    accessSync(sharedMemory, constants.W_OK);
+    const { bavail, bsize } = statfsSync(sharedMemory);
+    return bavail * bsize;
+  });
+  return join((room ?? 0) >= roomForOutput ? sharedMemory : fallback, `pgraft-output-${randomUUID()}`);
 }
 
 async function applyQuietly(plan: SavedPlan, log: DeployLog): Promise<Applied> {
@@ -52,6 +74,7 @@ async function applyQuietly(plan: SavedPlan, log: DeployLog): Promise<Applied> {
   const progress = openProgress(process.stdout, process.stderr);
   const hidden: string[] = [];
   let isInterrupted = false;
+  let lacksError = true;
   const showHidden = () => {
     if (isInterrupted || hidden.length === 0) return;
     progress.print(
@@ -62,7 +85,10 @@ async function applyQuietly(plan: SavedPlan, log: DeployLog): Promise<Applied> {
     log.add(lines);
     for (const text of lines.map(terminalLines)) {
       // Terraform prints its errors last, and they should stay last
-      if (text.startsWith('Error: ')) showHidden();
+      if (text.startsWith('Error: ')) {
+        showHidden();
+        lacksError = false;
+      }
       const { line, detail } = shownOfApply(text, plan.own);
       if (line === undefined) hidden.push(text);
       else progress.print(line);
@@ -79,11 +105,11 @@ async function applyQuietly(plan: SavedPlan, log: DeployLog): Promise<Applied> {
   const command = commandFor({ ...plan, env: { ...plan.env, [hookErrorsVariable]: errors } }, false);
   progress.working('Terraform applies the plan');
   try {
-    const ended = await withFollowedFile(join(directory, 'output'), show, async (output) =>
+    const ended = await withFollowedFile(outputPath(directory), show, async (output) =>
       runToCompletion({ ...command, output }, notify),
     );
     if (ended.status !== 0) showHidden();
-    return { ...ended, causes: takeHookErrors(errors) };
+    return { ...ended, causes: takeHookErrors(errors), lacksError };
   } finally {
     progress.end();
   }

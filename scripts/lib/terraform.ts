@@ -151,6 +151,8 @@ export async function runStacks(
     },
     console.error,
   );
+  const failure = transcript.failure();
+  if (failure !== undefined) console.error(`warning: ${log} lacks some or all of Terraform's output: ${failure}`);
   const cause = takeHookErrors(errors).join('\n') || transcript.excerpt();
   return { ...ended, log, cause: ended.status === 0 ? '' : cause };
 }

@@ -1,10 +1,13 @@
 /** Logs a program's hidden output to a file, and extracts the cause if the program fails. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
+import { messageOf } from './errors.js';
 
 export interface Transcript {
-  /** Append a line. */
+  /** Append a line. Never throws, because a full disk must not end the command while the program runs. */
   add(line: string): void;
+  /** Why the file lacks lines; undefined if it has all. */
+  failure(): string | undefined;
   /** The lines from the first error on; failing that, the last lines. */
   excerpt(): string;
 }
@@ -20,13 +23,20 @@ const beginsError = /^ *(│ .*)?Error: |\berror: |✗ /;
  */
 export function openTranscript(path: string, redact: (line: string) => string = String): Transcript {
   const lines: string[] = [];
+  let failure: string | undefined;
   return {
     add(printed) {
       const line = stripVTControlCharacters(printed).trimEnd();
-      if (lines.length === 0) writeFileSync(path, '', { mode: 0o600 });
       lines.push(line);
-      appendFileSync(path, `${redact(line)}\n`);
+      const kept = redact(line);
+      try {
+        if (lines.length === 1) writeFileSync(path, '', { mode: 0o600 });
+        appendFileSync(path, `${kept}\n`, { mode: 0o600 });
+      } catch (error) {
+        failure ??= messageOf(error);
+      }
     },
+    failure: () => failure,
     excerpt() {
       const first = lines.findIndex((line) => beginsError.test(line));
       const end = first === -1 ? lines.slice(-longest.end) : lines.slice(first, first + longest.error);

@@ -27,6 +27,13 @@ describe('a transcript', () => {
     expect(readFileSync(path(), 'utf8')).toBe('one\ntwo\n');
   });
 
+  it('keeps the excerpt, and tells why, if the file cannot be written', () => {
+    const transcript = openTranscript(join(directory, 'missing', 'cdktf.log'));
+    for (const line of ['Error: one', 'two']) transcript.add(line);
+    expect(transcript.excerpt()).toBe('Error: one\ntwo');
+    expect(transcript.failure()).toContain('ENOENT');
+  });
+
   it('redacts the file, and leaves the excerpt whole', () => {
     const transcript = openTranscript(path(), (line) => line.replace('hunter2', '(hidden)'));
     transcript.add('error: hunter2');
