@@ -4,7 +4,7 @@ import { join, relative } from 'node:path';
 import type { DeclaredCluster } from '../../cluster/inventory.js';
 import { messageOf } from '../lib/errors.js';
 import { makePrivateDirectory, projectDirectory } from '../lib/paths.js';
-import { logLine } from '../plan/redact.js';
+import { logRedactor } from '../plan/redact.js';
 import { knownSecrets } from '../state/secrets.js';
 
 const keptLogs = 10;
@@ -65,6 +65,7 @@ export function openDeployLog(directory: string, secrets: () => readonly string[
   const path = join(directory, `deploy-${now.toISOString().replaceAll(':', '-')}.log`);
   writeFileSync(path, '', { mode: 0o600, flag: 'wx' });
   const shown = relative(process.cwd(), path);
+  const logLine = logRedactor();
   let failure: string | undefined;
   return {
     whereabouts: () =>

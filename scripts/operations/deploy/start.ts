@@ -9,7 +9,7 @@ import { lossText, reportsLoss } from '../../../cluster/marker.js';
 import { doubtsOf } from '../../../cluster/settings/doubts.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { clusterTopology } from '../../../cluster/topology.js';
-import { logLine } from '../../plan/redact.js';
+import { logRedactor } from '../../plan/redact.js';
 import { findShortages } from '../../preflight/capacity.js';
 import {
   changeRecord,
@@ -145,6 +145,7 @@ async function startClusterLocked(
   await markDeploy(prefix, docker);
   changeRecord(prefix, { unfinished: true });
   const secrets = knownSecrets(prefix);
+  const logLine = logRedactor();
   const redact = (line: string) => logLine(line, secrets);
   const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output, redact);
   if (status !== 0 && interruptedBy !== undefined) {

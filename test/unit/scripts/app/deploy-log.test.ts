@@ -22,6 +22,42 @@ describe("a deploy's log", () => {
     );
   });
 
+  const [begin, end] = ['BEGIN', 'END'].map((word) => `-----${word} EC PRIVATE KEY-----`) as [string, string];
+  const body = 'Ab1+/'.repeat(12);
+  const hook = 'terraform_data.a (local-exec): ';
+
+  it.each([
+    [
+      ['+ signing_key = "a b"', 'monkey = "c"'],
+      ['+ signing_key = (hidden)', 'monkey = "c"'],
+    ],
+    [
+      ['~ signing_key = "old" -> "new"', '~ password = "old" -> "new"'],
+      ['~ signing_key = (hidden)', '~ password = (hidden)'],
+    ],
+    [
+      ['+ signing_key = <<-EOT', '    a b', '  EOT', 'next'],
+      ['+ signing_key = (hidden)', '(hidden)', '  EOT', 'next'],
+    ],
+    [
+      [`pem = "${begin}\\n${body}\\n${end}"`, 'next'],
+      ['pem = "(hidden)"', 'next'],
+    ],
+    [
+      [`  ${begin}`, `  - ${body}`, '  + Ab==', `  ${end}`, 'next'],
+      ['  (hidden)', '  - (hidden)', '  + (hidden)', `  ${end}`, 'next'],
+    ],
+    [[hook + begin, hook + body, `${hook}Ab==`], Array<string>(3).fill(`${hook}(hidden)`)],
+    [
+      [`no ${begin}`, 'Error: it has failed'],
+      ['no (hidden)', 'Error: it has failed'],
+    ],
+  ])('has no key, and keeps the lines around it: %#', (lines, kept) => {
+    const log = open(1);
+    for (const line of lines) log.add([line]);
+    expect(readFileSync(join(directory, 'deploy-2027-01-01T00-00-00.000Z.log'), 'utf8')).toBe(`${kept.join('\n')}\n`);
+  });
+
   it('is one of the newest ten, beside the other files', () => {
     writeFileSync(join(directory, 'deploy-0.log'), '');
     for (let day = 1; day <= 12; day += 1) open(day);
