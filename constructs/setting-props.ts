@@ -3,212 +3,235 @@
 /** The props that are settings of cdktf.json, too. */
 export interface PgraftSettings {
   /**
-   * Number of servers, 1 to 9.
+   * The number of servers, from 1 to 9.
    * @default 3
    */
   readonly nodes?: number | undefined;
   /**
-   * A machine for each server, by the server's id from 1 to 9, in place of `nodes`, such as `{ 1: 'root@10.0.0.1', 2:
-   * 'root@10.0.0.2', 3: 'root@10.0.0.3' }`.
+   * The machine of each server, by the server's id from 1 to 9. Use this setting in place of `nodes` to run the servers
+   * on several machines. An example is `{ 1: 'root@10.0.0.1', 2: 'root@10.0.0.2', 3: 'root@10.0.0.3' }`.
    * @default - all servers run on this machine's engine
    */
   readonly hosts?: Readonly<Record<number, string | PgraftHost>> | undefined;
   /**
-   * The id of the server that is to lead, or a zone of `hosts`. After a failover, leadership returns there by a
-   * switchover, which ends open sessions.
+   * The id of the server that should be the primary, or the zone of `hosts` in which the primary should be. After a
+   * failover, the cluster moves the primary back there by a switchover, which ends open sessions.
    * @default - leadership stays where a failover has put it
    */
   readonly preferredPrimary?: number | string | undefined;
   /**
-   * The servers of `nodes` or `hosts` that neither vote nor confirm commits, and have a URL of their own for long
-   * queries, such as `[4]`.
+   * The ids of the servers that are meant for long queries. These servers neither vote nor confirm commits, and they
+   * have a URL of their own. Choose them from the servers of `nodes` or `hosts`. An example is `[4]`.
    * @default - every server votes
    */
   readonly reportReplicas?: readonly number[] | undefined;
   /**
-   * Prefix of every Docker name, so that two clusters fit on one machine. Another prefix is another cluster.
+   * The cluster's name. The name of each of its Docker objects begins with the prefix, so that two clusters fit on one
+   * machine. If you change the prefix, you declare another cluster.
    * @default - the construct's id, in small letters: `ShopDb` gives `shop-db`
    */
   readonly prefix?: string | undefined;
   /**
-   * Host port of PostgreSQL on node 1; further nodes use the following ports, or with `hosts` the same.
+   * The port of the machine at which clients reach PostgreSQL on server 1. The other servers use the ports that follow
+   * it. With `hosts`, every server uses the same port.
    * @default 5432
    */
   readonly postgresPort?: number | undefined;
   /**
-   * Raft port of node 1, in the container and on the host; further nodes use the following ports, or with `hosts` the
-   * same. Cannot be changed in a running cluster.
+   * The port that server 1 uses for Raft, both in its container and on the machine. The other servers use the ports
+   * that follow it. With `hosts`, every server uses the same port. You cannot change this setting in a running cluster.
    * @default 7001
    */
   readonly raftPort?: number | undefined;
   /**
-   * Host port of node 1's health checks, metrics and status page; further nodes use the following ports, or with
-   * `hosts` the same. Without it they are at port 8008: on the cluster's network only, or with `hosts` on each
-   * machine's address.
+   * The port of the machine at which server 1 serves its health checks, its metrics and its status page. The other
+   * servers use the ports that follow it. With `hosts`, every server uses the same port. Without this setting, each
+   * server serves them at port 8008. That port can be reached only on the cluster's Docker network or, with `hosts`, at
+   * the address of the server's machine.
    * @default - none
    */
   readonly healthPort?: number | undefined;
   /**
-   * Address of this machine that the ports are published on. With `hosts`, only those of the poolers and the exporter:
-   * `127.0.0.1`, `0.0.0.0`, or `machine` for the `address` of each.
+   * The address of this machine on which Docker publishes the cluster's ports. With `hosts`, the setting applies only
+   * to the ports of the poolers and the exporter, and must be `127.0.0.1`, `0.0.0.0` or `machine`. The value `machine`
+   * stands for each machine's own `address`.
    * @default 127.0.0.1
    */
   readonly bindAddress?: string | undefined;
   /**
-   * IPv4 range of the cluster's Docker network, such as `172.30.7.0/24`, or `auto`. Clients with an address in it get
-   * no answers.
+   * The IPv4 range of the cluster's Docker network, such as `172.30.7.0/24`. With `auto`, Docker chooses the range. A
+   * client elsewhere whose own address is in this range gets no answers.
    * @default - Docker's choice
    */
   readonly subnet?: string | undefined;
   /**
-   * Memory limit of each server in MiB, 256 or more. `shared_buffers` follows it from a server's next start.
+   * The memory limit of each server in MiB, which must be 256 or more. A server adapts `shared_buffers` to the limit
+   * when it next starts.
    * @default - none
    */
   readonly memory?: number | undefined;
   /**
-   * Limit in MiB of the memory that the processes of a parallel query share (/dev/shm), 64 or more. It reserves
-   * nothing, and counts towards `memory`.
+   * The limit in MiB of a server's /dev/shm, which is the memory that the processes of parallel queries share. It must
+   * be 64 or more. The limit reserves no memory, and what the queries use counts towards `memory`.
    * @default 8192
    */
   readonly sharedMemory?: number | undefined;
   /**
-   * CPU limit of each server, such as `1.5`: from 0.5 to the cores of Docker's machine. A change replaces the servers
-   * one by one.
+   * The number of CPUs that each server may use, such as `1.5`. It must be at least 0.5, and at most the number of
+   * cores of the machine on which Docker runs. If you change this setting, the deploy replaces the servers one by one.
    * @default - none
    */
   readonly cpus?: number | undefined;
   /**
-   * Libraries that PostgreSQL loads when it starts (`shared_preload_libraries`), beside pgraft.
+   * The libraries that PostgreSQL loads when it starts (`shared_preload_libraries`). The library pgraft is always
+   * loaded too.
    * @default ['pg_stat_statements']
    */
   readonly preloadLibraries?: readonly string[] | undefined;
   /**
-   * Debian packages that are added to the image, by name such as `postgresql-17-pgvector`, or by the path of a `.deb`
-   * file.
+   * The Debian packages that a deploy adds to the servers' image. Give a package's name, such as
+   * `postgresql-17-pgvector`, or the path of a `.deb` file.
    * @default []
    */
   readonly packages?: readonly string[] | undefined;
   /**
-   * Major version of PostgreSQL, 17 or 18. Raising it upgrades the data in place, with a pause, and cannot be taken
-   * back.
+   * The major version of PostgreSQL, which is 17 or 18. If you raise it, the deploy upgrades the data in place, and the
+   * cluster pauses for that. You cannot take the upgrade back.
    * @default 17
    */
   readonly postgresVersion?: number | undefined;
   /**
-   * The longest pause in seconds that the rehearsal of a major upgrade may show; 60 unless set.
+   * The longest pause that you accept for a major upgrade, in seconds. A deploy rehearses the upgrade first, and
+   * refuses it if the rehearsal shows a longer pause. Without this setting, the limit is 60 seconds.
    * @default - 60
    */
   readonly maxUpgradePause?: number | string | undefined;
   /**
-   * Allow a major upgrade of a cluster without `backup`.
+   * Whether a deploy may make a major upgrade although the cluster does not have the setting `backup`.
    * @default - false
    */
   readonly upgradeWithoutBackup?: boolean | undefined;
   /**
-   * Minimum PostgreSQL release in the image, such as `17.12-0+deb13u1`. The command `update-postgres` asks for the
-   * newest.
-   * @default - the one that the image was first built with
+   * The oldest release of PostgreSQL that the servers' image may have, such as `17.12-0+deb13u1`. The command
+   * `update-postgres` finds the newest release, and in a standalone cluster also requests it for the next deploy.
+   * @default - the image keeps the release that it was first built with
    */
   readonly postgresRelease?: string | undefined;
   /**
-   * A day such as `2027-01-05`. A new value builds all images again with Debian's security fixes. The command
-   * `update-postgres` prints it.
+   * A date, such as `2027-01-05`. When you change it, the deploy builds all images again with Debian's security fixes.
+   * The command `update-postgres` prints the value to set.
    * @default - the images keep the packages that they were first built with
    */
   readonly patchDate?: string | undefined;
   /**
-   * A repository in your registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there,
-   * and builds and pushes only those that it lacks.
+   * A repository in your registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there. It
+   * builds and pushes only the images that the repository lacks.
    * @default - each cluster builds its images
    */
   readonly imageRepository?: string | undefined;
   /**
-   * Settings of postgresql.conf by name, such as `{ work_mem: '64MB' }`. Those that belong to the cluster are refused.
-   * @default - PostgreSQL's
+   * The settings of PostgreSQL that you would otherwise write into postgresql.conf, by name, such as `{ work_mem:
+   * '64MB' }`. A setting that the cluster manages is refused.
+   * @default - PostgreSQL's defaults, except for the settings that the cluster sizes or manages
    */
   readonly postgresSettings?: Readonly<Record<string, string | number | boolean>> | undefined;
   /**
-   * Logical decoding, with failover slots that follow the primary. A change replaces the servers one by one.
+   * Whether consumers can read the changes of your data by logical decoding. Their failover slots move with the
+   * primary. If you change this setting, the deploy replaces the servers one by one.
    * @default - false
    */
   readonly logicalReplication?: boolean | undefined;
   /**
-   * Replication slots, and replication connections, for others than the servers: 1 to 1000. A change replaces the
-   * servers one by one.
-   * @default - 20 slots, and the connections that the servers leave of 20
+   * The number of replication slots, and of replication connections, that are reserved for consumers other than the
+   * cluster's own servers. It must be from 1 to 1000. If you change this setting, the deploy replaces the servers one
+   * by one.
+   * @default - consumers may have 20 slots, and share 20 connections with the standbys
    */
   readonly maxConsumers?: number | undefined;
   /**
-   * MB a second at which a clone, a rewind or a restore may copy data: 5 to 1000. The limit is lifted while writes wait
-   * for that clone or rewind. A change replaces the servers one by one.
+   * The highest rate at which a clone, a rewind or a restore may copy data, from 5 to 1000 MB a second. The limit is
+   * lifted while writes have to wait for that clone or rewind. If you change this setting, the deploy replaces the
+   * servers one by one.
    * @default - no limit
    */
   readonly maxCopyRate?: number | undefined;
   /**
-   * Roles by name, each with a generated password. A role that is not listed is left alone.
+   * The roles that a deploy creates, by name. Each role gets a generated password. A deploy leaves alone any role that
+   * is not listed.
    * @default - none
    */
   readonly roles?: Readonly<Record<string, PgraftRole>> | undefined;
   /**
-   * Databases by name. A database that is not listed is left alone.
+   * The databases that a deploy creates, by name. A deploy leaves alone any database that is not listed.
    * @default - none
    */
   readonly databases?: Readonly<Record<string, PgraftDatabase>> | undefined;
   /**
-   * Formerly declared databases that a deploy drops, with their data. `protectData` refuses that.
+   * The databases that a deploy drops, with their data. They must have been declared in `databases` before. With
+   * `protectData`, the deploy refuses to drop them.
    * @default - none
    */
   readonly dropDatabases?: readonly string[] | undefined;
   /**
-   * Addresses and CIDR ranges from which roles may log in, unless they have an `allowFrom` of their own.
+   * The addresses and CIDR ranges from which roles may log in. A role that has an `allowFrom` of its own uses that list
+   * instead.
    * @default - none
    */
   readonly allowFrom?: readonly string[] | undefined;
   /**
-   * Backups with point-in-time recovery; `true` for all defaults.
+   * Whether and how the cluster makes backups, from which you can restore the data to a point in time. Write `true` to
+   * use the defaults.
    * @default - none
    */
   readonly backup?: boolean | PgraftBackup | undefined;
   /**
-   * The cluster whose backup store this one follows, read-only, until it is promoted. A cluster that has data of its
-   * own does so only after the command `follow`.
+   * The cluster of which this one is a standby cluster. This cluster then replays the archive of that cluster from the
+   * backup store, and serves only reads until you promote it. If this cluster already has data of its own, it begins to
+   * follow only after you run the command `follow`.
    * @default - none
    */
   readonly standbyOf?: PgraftStandby | undefined;
   /**
-   * A session address that follows the primary, and transaction pools for writes and reads; `true` for all defaults.
+   * Whether and how the cluster runs poolers. They give clients a session address that always leads to the primary, and
+   * transaction pools for writes and for reads. Write `true` to use the defaults.
    * @default - none
    */
   readonly pooler?: boolean | PgraftPooler | undefined;
   /**
-   * Metrics of every PostgreSQL for Prometheus; `true` for all defaults.
+   * Whether and how the cluster gives Prometheus the metrics of each server's PostgreSQL. Write `true` to use the
+   * defaults.
    * @default - none
    */
   readonly exporter?: boolean | PgraftExporter | undefined;
   /**
-   * The name of the environment variable with a URL that the cluster calls every minute while it is well. The name is
-   * the prefix in capitals and then `_HEARTBEAT_URL`, such as `SHOP_DB_HEARTBEAT_URL` for `shop-db`.
+   * The name of the environment variable that holds the URL of the heartbeat. The cluster calls that URL every minute
+   * while it is well. The name must be the prefix in capitals, followed by `_HEARTBEAT_URL`, such as
+   * `SHOP_DB_HEARTBEAT_URL` for `shop-db`.
    * @default - no calls
    */
   readonly heartbeat?: string | undefined;
   /**
-   * TLS for clients and between the servers. Always on with `hosts`; `true` for all defaults.
+   * Whether and how the cluster uses TLS, both for clients and between the servers. With `hosts`, TLS is always on.
+   * Write `true` to use the defaults.
    * @default - none
    */
   readonly tls?: boolean | PgraftTls | undefined;
   /**
-   * Refuse clients that connect without TLS. It needs `tls`, and is always on with `hosts`.
+   * Whether the cluster refuses clients that connect without TLS. This setting needs `tls`. With `hosts`, it is always
+   * on.
    * @default - false
    */
   readonly requireTls?: boolean | undefined;
   /**
-   * Keep the volumes from being deleted, by a destroy or by any edit but a shrink, until a deploy has turned this off.
-   * Deleting the construct then stops the servers, fails at the volumes and keeps the data.
+   * Whether the volumes are protected from being deleted. Neither a destroy nor a change of your code can delete them,
+   * except that a deploy which shrinks the cluster deletes the volumes of the servers that leave. The protection lasts
+   * until a deploy has turned it off. If you delete the construct of a protected cluster, the deploy stops the servers
+   * and then fails to delete the volumes, so the data stays.
    * @default false
    */
   readonly protectData?: boolean | undefined;
   /**
-   * Let a deploy remove the volumes of a majority of the servers at once.
+   * Whether one deploy may remove a majority of the servers, together with their volumes.
    * @default false
    */
   readonly shrinkBelowMajority?: boolean | undefined;

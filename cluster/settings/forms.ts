@@ -26,7 +26,7 @@ export const asFlag: Form = { type: 'boolean', fromText: (text) => flag(text) ??
 export const asNames: Form = {
   type: 'readonly string[]',
   fromText: (text) => list(text, readList(text)),
-  inText: ': a [list](#lists-and-durations)',
+  inText: '. The value is a [list](#lists-and-durations)',
 };
 
 /** `old shop` is one database. Reading it as two would drop the wrong ones. */
@@ -39,7 +39,7 @@ export const asIds: Form = {
   ...asNames,
   type: 'readonly number[]',
   fromText: (text) => list(text, readList(text).map(asNumber.fromText)),
-  inCode: ', such as `[4]`',
+  inCode: '. An example is `[4]`',
 };
 
 export const asHosts: Form = {
@@ -48,21 +48,23 @@ export const asHosts: Form = {
     if (/^\s*[[{]/.test(text)) return json(text);
     return Object.fromEntries(readList(text).map((ssh, index) => [index + 1, ssh]));
   },
-  inText: ': a JSON object, or SSH targets for ids 1, 2, …, such as `root@10.0.0.1 root@10.0.0.2 root@10.0.0.3`',
-  inCode: ", such as `{ 1: 'root@10.0.0.1', 2: 'root@10.0.0.2', 3: 'root@10.0.0.3' }`",
+  inText:
+    '. In a variable, write a JSON object, or the SSH targets of the servers 1, 2 and so on, such as `root@10.0.0.1 root@10.0.0.2 root@10.0.0.3`',
+  inCode: ". An example is `{ 1: 'root@10.0.0.1', 2: 'root@10.0.0.2', 3: 'root@10.0.0.3' }`",
 };
 
 export const asStandby: Form = {
   type: 'PgraftStandby',
   fromText: (text) => (text.trimStart().startsWith('{') ? json(text) : { cluster: text.trim() }),
-  inText: ': its prefix, or a JSON object, such as `{"cluster": "east", "delay": "1h"}`',
+  inText:
+    '. In a variable, write the prefix of the other cluster, or a JSON object such as `{"cluster": "east", "delay": "1h"}`',
 };
 
 export const asPostgresSettings: Form = {
   type: 'Readonly<Record<string, string | number | boolean>>',
   fromText: json,
-  inText: ', as a JSON object, such as `{"work_mem": "64MB"}`',
-  inCode: ", such as `{ work_mem: '64MB' }`. Those that belong to the cluster are refused",
+  inText: '. In a variable, write a JSON object such as `{"work_mem": "64MB"}`',
+  inCode: ", such as `{ work_mem: '64MB' }`. A setting that the cluster manages is refused",
 };
 
 /** `true`, `false`, or an object of the interface `type`. @param example JSON */
@@ -70,8 +72,8 @@ export function asFeature(type: string, example: string): Form {
   return {
     type: `boolean | ${type}`,
     fromText: (text) => flag(text) ?? json(text),
-    inText: `: \`true\`, or a JSON object, such as \`${example}\``,
-    inCode: '; `true` for all defaults',
+    inText: `. Write \`true\` to use the defaults, or an object such as \`${example}\``,
+    inCode: '. Write `true` to use the defaults',
   };
 }
 
@@ -80,7 +82,7 @@ export function asByName(type: string, example: string): Form {
   return {
     type: `Readonly<Record<string, ${type}>>`,
     fromText: json,
-    inText: `. A JSON object, such as \`${example}\``,
+    inText: `. Write an object such as \`${example}\``,
   };
 }
 

@@ -77,13 +77,14 @@ const entries = {
     variable: 'PGRAFT_NODES',
     schema: wholeNumber(1, maximumNodes, 'the number of servers').default(3),
     form: asNumber,
-    description: 'Number of servers, 1 to 9',
+    description: 'The number of servers, from 1 to 9',
   },
   hosts: {
     variable: 'PGRAFT_HOSTS',
     schema: hostsSettings,
     form: asHosts,
-    description: "A machine for each server, by the server's id from 1 to 9, in place of `nodes`",
+    description:
+      "The machine of each server, by the server's id from 1 to 9. Use this setting in place of `nodes` to run the servers on several machines",
     see: 'hosts.md',
     propDefault: "all servers run on this machine's engine",
   },
@@ -92,7 +93,7 @@ const entries = {
     schema: preferredPrimarySetting,
     form: asNumberOrText,
     description:
-      'The id of the server that is to lead, or a zone of `hosts`. After a failover, leadership returns there by a switchover, which ends open sessions',
+      'The id of the server that should be the primary, or the zone of `hosts` in which the primary should be. After a failover, the cluster moves the primary back there by a switchover, which ends open sessions',
     propDefault: 'leadership stays where a failover has put it',
     see: '../guide/sites.md#prefer-a-primary',
   },
@@ -104,7 +105,7 @@ const entries = {
       .optional(),
     form: asIds,
     description:
-      'The servers of `nodes` or `hosts` that neither vote nor confirm commits, and have a URL of their own for long queries',
+      'The ids of the servers that are meant for long queries. These servers neither vote nor confirm commits, and they have a URL of their own. Choose them from the servers of `nodes` or `hosts`',
     propDefault: 'every server votes',
     see: '../guide/report-replica.md',
     review: inVariable(reportVariable, 'no'),
@@ -114,14 +115,15 @@ const entries = {
     schema: prefix.default('pgraft'),
     form: asText,
     description:
-      'Prefix of every Docker name, so that two clusters fit on one machine. Another prefix is another cluster',
+      "The cluster's name. The name of each of its Docker objects begins with the prefix, so that two clusters fit on one machine. If you change the prefix, you declare another cluster",
     propDefault: "the construct's id, in small letters: `ShopDb` gives `shop-db`",
   },
   postgresPort: {
     variable: 'PGRAFT_POSTGRES_PORT',
     schema: port.default(defaultPorts.postgres),
     form: asNumber,
-    description: 'Host port of PostgreSQL on node 1; further nodes use the following ports, or with `hosts` the same',
+    description:
+      'The port of the machine at which clients reach PostgreSQL on server 1. The other servers use the ports that follow it. With `hosts`, every server uses the same port',
     review: inPort('postgres', 'external'),
   },
   raftPort: {
@@ -129,14 +131,14 @@ const entries = {
     schema: port.default(defaultPorts.raft),
     form: asNumber,
     description:
-      'Raft port of node 1, in the container and on the host; further nodes use the following ports, or with `hosts` the same. Cannot be changed in a running cluster',
+      'The port that server 1 uses for Raft, both in its container and on the machine. The other servers use the ports that follow it. With `hosts`, every server uses the same port. You cannot change this setting in a running cluster',
     review: inPort('raft', 'external'),
   },
   healthPort: {
     variable: 'PGRAFT_HEALTH_PORT',
     schema: port.optional(),
     form: asNumber,
-    description: `Host port of node 1's health checks, metrics and status page; further nodes use the following ports, or with \`hosts\` the same. Without it they are at port ${portsInside.health}: on the cluster's network only, or with \`hosts\` on each machine's address`,
+    description: `The port of the machine at which server 1 serves its health checks, its metrics and its status page. The other servers use the ports that follow it. With \`hosts\`, every server uses the same port. Without this setting, each server serves them at port ${portsInside.health}. That port can be reached only on the cluster's Docker network or, with \`hosts\`, at the address of the server's machine`,
     see: 'health.md',
     review: inPort('health', 'external', 'unset'),
   },
@@ -145,7 +147,7 @@ const entries = {
     schema: bindAddress.default('127.0.0.1'),
     form: asText,
     description:
-      'Address of this machine that the ports are published on. With `hosts`, only those of the poolers and the exporter: `127.0.0.1`, `0.0.0.0`, or `machine` for the `address` of each',
+      "The address of this machine on which Docker publishes the cluster's ports. With `hosts`, the setting applies only to the ports of the poolers and the exporter, and must be `127.0.0.1`, `0.0.0.0` or `machine`. The value `machine` stands for each machine's own `address`",
     review: inPort('postgres', 'ip'),
   },
   subnet: {
@@ -153,7 +155,7 @@ const entries = {
     schema: subnetSetting,
     form: asText,
     description:
-      "IPv4 range of the cluster's Docker network, such as `172.30.7.0/24`, or `auto`. Clients with an address in it get no answers",
+      "The IPv4 range of the cluster's Docker network, such as `172.30.7.0/24`. With `auto`, Docker chooses the range. A client elsewhere whose own address is in this range gets no answers",
     propDefault: "Docker's choice",
     see: 'hosts.md#the-subnet',
   },
@@ -162,7 +164,7 @@ const entries = {
     schema: wholeNumber(256, 1024 * 1024, 'the MiB of each server').optional(),
     form: asNumber,
     description:
-      "Memory limit of each server in MiB, 256 or more. `shared_buffers` follows it from a server's next start",
+      'The memory limit of each server in MiB, which must be 256 or more. A server adapts `shared_buffers` to the limit when it next starts',
     review: inLimit('memory', 'MiB'),
   },
   sharedMemory: {
@@ -170,7 +172,7 @@ const entries = {
     schema: wholeNumber(64, 1024 * 1024, 'the MiB of each server').default(8192),
     form: asNumber,
     description:
-      'Limit in MiB of the memory that the processes of a parallel query share (/dev/shm), 64 or more. It reserves nothing, and counts towards `memory`',
+      "The limit in MiB of a server's /dev/shm, which is the memory that the processes of parallel queries share. It must be 64 or more. The limit reserves no memory, and what the queries use counts towards `memory`",
     review: inLimit('shm_size', 'MiB'),
   },
   cpus: {
@@ -184,7 +186,7 @@ const entries = {
       .optional(),
     form: asNumber,
     description:
-      "CPU limit of each server, such as `1.5`: from 0.5 to the cores of Docker's machine. A change replaces the servers one by one",
+      'The number of CPUs that each server may use, such as `1.5`. It must be at least 0.5, and at most the number of cores of the machine on which Docker runs. If you change this setting, the deploy replaces the servers one by one',
     attribute: 'cpus',
     review: inLimit('cpus', 'CPUs'),
   },
@@ -192,7 +194,8 @@ const entries = {
     variable: 'PGRAFT_PRELOAD_LIBRARIES',
     schema: libraryList.prefault(['pg_stat_statements']),
     form: asNames,
-    description: 'Libraries that PostgreSQL loads when it starts (`shared_preload_libraries`), beside pgraft',
+    description:
+      'The libraries that PostgreSQL loads when it starts (`shared_preload_libraries`). The library pgraft is always loaded too',
     review: inVariable('PGRAFT_PRELOAD_LIBRARIES', 'none'),
   },
   packages: {
@@ -200,7 +203,7 @@ const entries = {
     schema: packageList.prefault([]),
     form: asNames,
     description:
-      'Debian packages that are added to the image, by name such as `postgresql-17-pgvector`, or by the path of a `.deb` file',
+      "The Debian packages that a deploy adds to the servers' image. Give a package's name, such as `postgresql-17-pgvector`, or the path of a `.deb` file",
     review: inLabel(packagesLabel, 'none'),
   },
   postgresVersion: {
@@ -208,7 +211,7 @@ const entries = {
     schema: wholeNumber(oldestVersion, newestVersion, 'a major version of PostgreSQL').default(defaultVersion),
     form: asNumber,
     description:
-      'Major version of PostgreSQL, 17 or 18. Raising it upgrades the data in place, with a pause, and cannot be taken back',
+      'The major version of PostgreSQL, which is 17 or 18. If you raise it, the deploy upgrades the data in place, and the cluster pauses for that. You cannot take the upgrade back',
     see: '../guide/postgres-versions.md',
     review: {
       attribute: 'image',
@@ -219,7 +222,7 @@ const entries = {
     variable: 'PGRAFT_MAX_UPGRADE_PAUSE',
     schema: countOf('s', wholeNumber(1, 86_400, 'a duration such as 5m, or a time in seconds')).optional(),
     form: asNumberOrText,
-    description: `The longest pause in seconds that the rehearsal of a major upgrade may show; ${defaultMaxUpgradePause} unless set`,
+    description: `The longest pause that you accept for a major upgrade, in seconds. A deploy rehearses the upgrade first, and refuses it if the rehearsal shows a longer pause. Without this setting, the limit is ${defaultMaxUpgradePause} seconds`,
     propDefault: String(defaultMaxUpgradePause),
     see: '../guide/postgres-versions.md',
   },
@@ -227,7 +230,7 @@ const entries = {
     variable: 'PGRAFT_UPGRADE_WITHOUT_BACKUP',
     schema: flag.optional(),
     form: asFlag,
-    description: 'Allow a major upgrade of a cluster without `backup`',
+    description: 'Whether a deploy may make a major upgrade although the cluster does not have the setting `backup`',
     propDefault: 'false',
     see: '../guide/postgres-versions.md',
   },
@@ -236,8 +239,8 @@ const entries = {
     schema: postgresRelease.optional(),
     form: asText,
     description:
-      'Minimum PostgreSQL release in the image, such as `17.12-0+deb13u1`. The command `update-postgres` asks for the newest',
-    propDefault: 'the one that the image was first built with',
+      "The oldest release of PostgreSQL that the servers' image may have, such as `17.12-0+deb13u1`. The command `update-postgres` finds the newest release, and in a standalone cluster also requests it for the next deploy",
+    propDefault: 'the image keeps the release that it was first built with',
     // without the label, withReleases() shows the running release
     review: inLabel(releaseLabel),
   },
@@ -246,7 +249,7 @@ const entries = {
     schema: patchDate.optional(),
     form: asText,
     description:
-      "A day such as `2027-01-05`. A new value builds all images again with Debian's security fixes. The command `update-postgres` prints it",
+      "A date, such as `2027-01-05`. When you change it, the deploy builds all images again with Debian's security fixes. The command `update-postgres` prints the value to set",
     propDefault: 'the images keep the packages that they were first built with',
     see: 'deploys.md#security-fixes',
     review: inLabel(patchLabel),
@@ -256,7 +259,7 @@ const entries = {
     schema: imageRepositorySetting,
     form: asText,
     description:
-      'A repository in your registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there, and builds and pushes only those that it lacks',
+      'A repository in your registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there. It builds and pushes only the images that the repository lacks',
     propDefault: 'each cluster builds its images',
     see: '../guide/registry.md',
   },
@@ -264,15 +267,15 @@ const entries = {
     variable: 'PGRAFT_POSTGRES_SETTINGS',
     schema: postgresSettings.default({}),
     form: asPostgresSettings,
-    description: 'Settings of postgresql.conf by name',
-    propDefault: "PostgreSQL's",
+    description: 'The settings of PostgreSQL that you would otherwise write into postgresql.conf, by name',
+    propDefault: "PostgreSQL's defaults, except for the settings that the cluster sizes or manages",
   },
   logicalReplication: {
     variable: 'PGRAFT_LOGICAL_REPLICATION',
     schema: flag.optional(),
     form: asFlag,
     description:
-      'Logical decoding, with failover slots that follow the primary. A change replaces the servers one by one',
+      'Whether consumers can read the changes of your data by logical decoding. Their failover slots move with the primary. If you change this setting, the deploy replaces the servers one by one',
     propDefault: 'false',
     see: '../guide/change-streams.md',
     review: inVariable('PGRAFT_LOGICAL_REPLICATION', 'off'),
@@ -282,8 +285,8 @@ const entries = {
     schema: wholeNumber(1, 1000, 'the number of consumers').optional(),
     form: asNumber,
     description:
-      'Replication slots, and replication connections, for others than the servers: 1 to 1000. A change replaces the servers one by one',
-    propDefault: '20 slots, and the connections that the servers leave of 20',
+      "The number of replication slots, and of replication connections, that are reserved for consumers other than the cluster's own servers. It must be from 1 to 1000. If you change this setting, the deploy replaces the servers one by one",
+    propDefault: 'consumers may have 20 slots, and share 20 connections with the standbys',
     see: '../guide/change-streams.md#how-many-consumers',
     review: inVariable('PGRAFT_MAX_CONSUMERS', 'unset'),
   },
@@ -292,7 +295,7 @@ const entries = {
     schema: wholeNumber(5, 1000, 'the rate in MB a second').optional(),
     form: asNumber,
     description:
-      'MB a second at which a clone, a rewind or a restore may copy data: 5 to 1000. The limit is lifted while writes wait for that clone or rewind. A change replaces the servers one by one',
+      'The highest rate at which a clone, a rewind or a restore may copy data, from 5 to 1000 MB a second. The limit is lifted while writes have to wait for that clone or rewind. If you change this setting, the deploy replaces the servers one by one',
     propDefault: 'no limit',
     see: '../guide/operate.md#limit-the-rate-of-copies',
     review: inVariable('PGRAFT_MAX_COPY_RATE', 'no limit'),
@@ -301,35 +304,38 @@ const entries = {
     variable: 'PGRAFT_ROLES',
     schema: rolesSettings,
     form: asByName('PgraftRole', '{"shop": {}, "analyst": {"readOnly": ["shop"]}}'),
-    description: 'Roles by name, each with a generated password. A role that is not listed is left alone',
+    description:
+      'The roles that a deploy creates, by name. Each role gets a generated password. A deploy leaves alone any role that is not listed',
     see: 'roles.md',
   },
   databases: {
     variable: 'PGRAFT_DATABASES',
     schema: databasesSettings,
     form: asByName('PgraftDatabase', '{"shop": {"owner": "shop", "extensions": ["pg_trgm"]}}'),
-    description: 'Databases by name. A database that is not listed is left alone',
+    description: 'The databases that a deploy creates, by name. A deploy leaves alone any database that is not listed',
     see: 'roles.md',
   },
   dropDatabases: {
     variable: 'PGRAFT_DROP_DATABASES',
     schema: dropDatabasesSettings,
     form: asDatabases,
-    description: 'Formerly declared databases that a deploy drops, with their data. `protectData` refuses that',
+    description:
+      'The databases that a deploy drops, with their data. They must have been declared in `databases` before. With `protectData`, the deploy refuses to drop them',
     see: 'roles.md#drop-a-database',
   },
   allowFrom: {
     variable: 'PGRAFT_ALLOW_FROM',
     schema: allowFromSetting,
     form: asNames,
-    description: 'Addresses and CIDR ranges from which roles may log in, unless they have an `allowFrom` of their own',
+    description:
+      'The addresses and CIDR ranges from which roles may log in. A role that has an `allowFrom` of its own uses that list instead',
     see: '../guide/access.md',
   },
   backup: {
     variable: 'PGRAFT_BACKUP',
     schema: backupSettings,
     form: asFeature('PgraftBackup', '{"schedule": "02:00", "days": 14}'),
-    description: 'Backups with point-in-time recovery',
+    description: 'Whether and how the cluster makes backups, from which you can restore the data to a point in time',
     see: '../guide/backups.md',
   },
   standbyOf: {
@@ -337,21 +343,22 @@ const entries = {
     schema: standbySettings,
     form: asStandby,
     description:
-      'The cluster whose backup store this one follows, read-only, until it is promoted. A cluster that has data of its own does so only after the command `follow`',
+      'The cluster of which this one is a standby cluster. This cluster then replays the archive of that cluster from the backup store, and serves only reads until you promote it. If this cluster already has data of its own, it begins to follow only after you run the command `follow`',
     see: '../guide/sites.md#a-standby-cluster',
   },
   pooler: {
     variable: 'PGRAFT_POOLER',
     schema: poolerSettings,
     form: asFeature('PgraftPooler', '{"port": 6432, "sessionPort": 6777, "connections": 20}'),
-    description: 'A session address that follows the primary, and transaction pools for writes and reads',
+    description:
+      'Whether and how the cluster runs poolers. They give clients a session address that always leads to the primary, and transaction pools for writes and for reads',
     see: 'pooler.md',
   },
   exporter: {
     variable: 'PGRAFT_EXPORTER',
     schema: exporterSettings,
     form: asFeature('PgraftExporter', '{"port": 9187}'),
-    description: 'Metrics of every PostgreSQL for Prometheus',
+    description: "Whether and how the cluster gives Prometheus the metrics of each server's PostgreSQL",
     see: '../guide/monitoring.md',
   },
   heartbeat: {
@@ -359,7 +366,7 @@ const entries = {
     schema: heartbeatSetting,
     form: asText,
     description:
-      'The name of the environment variable with a URL that the cluster calls every minute while it is well. The name is the prefix in capitals and then `_HEARTBEAT_URL`, such as `SHOP_DB_HEARTBEAT_URL` for `shop-db`',
+      'The name of the environment variable that holds the URL of the heartbeat. The cluster calls that URL every minute while it is well. The name must be the prefix in capitals, followed by `_HEARTBEAT_URL`, such as `SHOP_DB_HEARTBEAT_URL` for `shop-db`',
     propDefault: 'no calls',
     see: '../guide/monitoring.md#a-heartbeat',
   },
@@ -367,14 +374,16 @@ const entries = {
     variable: 'PGRAFT_TLS',
     schema: tlsSettings,
     form: asFeature('PgraftTls', '{"names": ["db.example.com"]}'),
-    description: 'TLS for clients and between the servers. Always on with `hosts`',
+    description:
+      'Whether and how the cluster uses TLS, both for clients and between the servers. With `hosts`, TLS is always on',
     see: '../guide/tls.md',
   },
   requireTls: {
     variable: 'PGRAFT_REQUIRE_TLS',
     schema: flag.optional(),
     form: asFlag,
-    description: 'Refuse clients that connect without TLS. It needs `tls`, and is always on with `hosts`',
+    description:
+      'Whether the cluster refuses clients that connect without TLS. This setting needs `tls`. With `hosts`, it is always on',
     propDefault: 'false',
     see: '../guide/tls.md#refuse-plaintext',
   },
@@ -383,14 +392,14 @@ const entries = {
     schema: flag.default(false),
     form: asFlag,
     description:
-      'Keep the volumes from being deleted, by a destroy or by any edit but a shrink, until a deploy has turned this off. Deleting the construct then stops the servers, fails at the volumes and keeps the data',
+      'Whether the volumes are protected from being deleted. Neither a destroy nor a change of your code can delete them, except that a deploy which shrinks the cluster deletes the volumes of the servers that leave. The protection lasts until a deploy has turned it off. If you delete the construct of a protected cluster, the deploy stops the servers and then fails to delete the volumes, so the data stays',
     see: '../guide/operate.md#protect-the-data',
   },
   shrinkBelowMajority: {
     variable: 'PGRAFT_SHRINK_BELOW_MAJORITY',
     schema: flag.default(false),
     form: asFlag,
-    description: 'Let a deploy remove the volumes of a majority of the servers at once',
+    description: 'Whether one deploy may remove a majority of the servers, together with their volumes',
   },
   dockerProvider: {
     variable: 'PGRAFT_DOCKER_PROVIDER',
@@ -399,7 +408,7 @@ const entries = {
       .default('registry'),
     form: asText,
     description:
-      'The Docker provider of a new cluster: `registry`, the real one, also from conda-forge; or `embedded`, the last resort of setup.mjs. An existing cluster keeps its provider',
+      "The Docker provider that Terraform uses for a new standalone cluster. `registry` is the real provider, which can also come from conda-forge. `embedded` is this project's own provider, which setup.mjs chooses only as a last resort. An existing cluster keeps its provider",
     isStandaloneOnly: true,
   },
 } satisfies Record<string, Setting>;
