@@ -54,6 +54,7 @@ async function applyVerbosely(plan: SavedPlan): Promise<Applied> {
   return { ...(await runToCompletion(command, console.error)), causes: [], lacksError: false };
 }
 
+// eslint-disable-next-line image/words -- it is a path of the operator's computer, and not of an image
 const sharedMemory = '/dev/shm';
 /** Bytes. A container may have very little shared memory. */
 const roomForOutput = 32 * 1024 ** 2;

@@ -12,7 +12,7 @@ const quick = ['unit', 'stack', 'extension/core', 'cluster/lifecycle'];
 /** The slowest of those. They are acceptance tests, so that `npm test` stays at a few minutes. */
 const slow = [
   ...inside('unit', 'node/sweeps scripts/sweeps pooler/pgraft-pooler setup/build support/changed'),
-  ...inside('unit/node', 'checksums clone data-directory last-resort reinit rejoin tls'),
+  ...inside('unit/node', 'checksums clone data-directory heartbeat last-resort reinit rejoin tls'),
   ...inside('unit/scripts/operations', 'cutover sites/takeover upgrade/upgrade'),
   ...inside('extension/core', 'codec policy_links snapshot'),
   ...inside('stack', 'hosts-review installed-app plan released-wordings surface'),
@@ -63,7 +63,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   },
   patching: { long: ['cluster/patching'] },
   'ordinary-work': { long: ['cluster/ordinary-work'] },
-  heartbeat: { long: ['cluster/heartbeat'] },
+  heartbeat: { long: ['cluster/heartbeat', 'hosts/heartbeat'] },
   'package-files': { long: ['cluster/package-file'] },
   identity: { long: inside('cluster', 'identity protection') },
   clients: { long: ['cluster/clients', 'cluster/tls'] },

@@ -58,7 +58,7 @@ export const suites: readonly Suite[] = [
       'cluster/quiet-deploy',
     ],
   },
-  { name: 'heartbeat', tests: ['cluster/heartbeat'] },
+  { name: 'heartbeat', tests: ['cluster/heartbeat', 'hosts/heartbeat'] },
   { name: 'machines', tests: ['hosts/systemd'] },
   { name: 'drill', tests: ['cluster/drill', 'hosts/drill'] },
   { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
