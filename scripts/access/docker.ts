@@ -292,7 +292,9 @@ type NetworkIds = ReadonlyMap<string, string>;
 export function readContainers(json: string, networks: NetworkIds, machine?: number): Containers {
   const result = z.array(inspected).safeParse(JSON.parse(json));
   if (!result.success) {
-    throw new UserError(`docker inspect answered in a form we do not know: ${z.prettifyError(result.error)}`);
+    throw new UserError(
+      `docker inspect answered in a form we do not know: ${z.prettifyError(result.error)}\nThis version of pgraft-cluster cannot read that answer of Docker. Try a newer pgraft-cluster, or report this message with the output of docker version`,
+    );
   }
   const labelled = (label: string) => result.data.filter(({ Config }) => Config.Labels[label] !== undefined);
   const [poolers, exporters] = [labelled(poolerLabel), labelled(exporterLabel)];

@@ -71,7 +71,7 @@ export async function refuseWhileProtected(
   );
   throw new UserError(
     `${refusal}: it stays protected until a deploy has turned protectData off. To delete its data, deploy, then destroy again. ` +
-      `If it can no longer be deployed: ${removals.join('; ')}`,
+      `If it can no longer be deployed, remove the containers that protect its volumes by hand: ${removals.join('; ')}`,
   );
 }
 

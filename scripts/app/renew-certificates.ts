@@ -25,7 +25,7 @@ export async function renewCertificates(clusters: readonly DeclaredCluster[]): P
     })`${process.execPath} ${launcher} rotate-tls --if-due`;
     if (!ok)
       throw new UserError(
-        `the stack is deployed, but the certificate of cluster ${prefix} may be due; fix the above, then run ${commandName('rotate-tls', '--if-due')}`,
+        `the stack is deployed, but the certificate of cluster ${prefix} may be due for renewal, and was not renewed; fix the error above, then run ${commandName('rotate-tls', '--if-due')}`,
       );
   }
 }

@@ -53,7 +53,9 @@ export async function reconcile(declared: Catalog, tools: ReconcileTools): Promi
     if (changes.length === 0) return;
     if (round === mostRounds) {
       const left = changes.flatMap((change) => describeChange(change) ?? []).join('; ');
-      throw new UserError(`these changes do not last: ${left}; stop what undoes them, then deploy again`);
+      throw new UserError(
+        `these changes do not last: ${left}; the deploy has made them several times, and they are still not in force. Something else, such as another tool, may be changing the same roles or databases; stop what undoes them, then deploy again`,
+      );
     }
     // first, since the next run cannot tell what an interrupted one has done. npm start shows a hook's warnings
     for (const line of await warningsOf(changes, declared, existing, tools.query))

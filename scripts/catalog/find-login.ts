@@ -27,7 +27,7 @@ const accessSql = `
 export async function findLogin(role: string, wanted: string | undefined, live: Live) {
   if (isClusterRole(role))
     throw new UserError(
-      `role ${shownName(role)} belongs to the cluster; ${commandName('psql')} opens a session as the superuser`,
+      `role ${shownName(role)} belongs to the cluster, and this command gives no login for it; ${commandName('psql')} opens a session as the superuser`,
     );
   const view = await readExistingCluster(live, { askEntryPoint: false });
   const primary = primaryOf(view)?.endpoint;

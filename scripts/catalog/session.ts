@@ -64,7 +64,9 @@ export function queryAt(endpoint: Endpoint, open: (options: SessionOptions) => S
 /** @throws UserError when the secrets are missing */
 export function superuserPassword({ prefix, secrets }: Live): string {
   if (secrets !== undefined) return secrets.superuser_password;
-  throw new UserError(`no server of ${prefix} gives its secrets; start the servers, then run this again`);
+  throw new UserError(
+    `no server of ${prefix} answered when asked for the cluster's passwords and keys; start the servers, then run this again`,
+  );
 }
 
 /** @throws UserError when the secrets are missing */

@@ -111,7 +111,10 @@ async function reviewBesideApp(error: unknown): Promise<number> {
 async function reviewFile(path: string): Promise<number> {
   const { stateOnly } = command.opts<Options>();
   const text = readTextFile(userPath(path));
-  if (text === undefined) throw new UserError(`there is no file ${path}; write terraform show -json tfplan > ${path}`);
+  if (text === undefined)
+    throw new UserError(
+      `there is no file ${path}; write it from your saved plan with: terraform show -json tfplan > ${path}`,
+    );
   const { reviews, secrets } = await reviewsOf(text, { stateOnly });
   return printReviews(reviews, secrets);
 }

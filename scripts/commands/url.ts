@@ -237,7 +237,9 @@ async function poolersServing(poolers: readonly Pooler[], { prefix, docker }: Li
   const cause = `the poolers refuse role ${shownName(role)}, whose allowFrom does not cover the cluster's`;
   if (pooled || wantsSession) throw new UserError(`${cause}; leave out ${pooled ? '--pooler' : '--session'}`);
   if (inside && docker.machines !== undefined)
-    throw new UserError(`${cause}, and the containers of a machine have their address; leave out --container`);
+    throw new UserError(
+      `${cause}, and the containers of a machine have their address, so the servers take them for poolers and refuse the role too; leave out --container, and connect from a computer that is not one of the cluster's machines`,
+    );
   return [];
 }
 

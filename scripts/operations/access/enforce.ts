@@ -53,5 +53,7 @@ async function endRefusedSessions({ policy, origin }: AppliedAccess, live: Live,
   const { ended, problems } = await endEverywhere(await readPlaces(live, await awaitPrimary(live)), { choose });
   for (const sessions of describeSessions(ended)) report.note(`✓ ended ${sessions}`);
   if (problems.length > 0)
-    throw new UserError(`sessions from refused addresses may be left: ${problems.join('; ')}; then deploy again`);
+    throw new UserError(
+      `sessions from refused addresses may be left open, although the access rules no longer admit those addresses: ${problems.join('; ')}; then deploy again`,
+    );
 }

@@ -148,7 +148,10 @@ export async function tryNewS3Keys(
   const input = archiveLines(next).join('\n');
   for (const container of containers) {
     const { ok, cause } = await runIn(docker, container, ofNode('try-backups'), { input, deadline });
-    if (!ok) throw new UserError(`the servers keep their S3 keys, because ${tried} failed on ${container}: ${cause}`);
+    if (!ok)
+      throw new UserError(
+        `the servers keep their S3 keys, because ${tried} failed on ${container}: ${cause}. Correct the new keys or their rights in the bucket, then run this again`,
+      );
   }
 }
 

@@ -41,7 +41,10 @@ export async function makeBackup(
     }
     if (!outcome.ok) throw failureOf(container, outcome, 'backup');
     const newest = (await readBackupsOf(live, container)).made.at(-1);
-    if (newest === undefined) throw new UserError(`${container} has made a backup, and the store does not have it`);
+    if (newest === undefined)
+      throw new UserError(
+        `${container} has made a backup, and the store does not have it: the backup store lists no backup at all. See ${commandName('backups')} and ${commandName('status')}, then run this again`,
+      );
     if (newest.hasDamagedPages === true) throw new UserError(damageSentence(newest));
     return newest;
   });

@@ -55,7 +55,10 @@ export async function readBackupServers(
   const primary = await backupServer(live);
   // the command cannot read the props of a construct
   const sent = await readSentSettings(primary, docker);
-  if (sent === undefined) throw new UserError(`${primary} did not tell its backup settings; run this again`);
+  if (sent === undefined)
+    throw new UserError(
+      `${primary} did not tell its backup settings: they could not be read from that container. Check with ${commandName('status')} that the server is running, then run this again`,
+    );
   const { backup } = sent;
   if (backup === undefined) throw new UserError(`cluster ${prefix} has no backups; set backup, then deploy`);
   return { containers, backup };

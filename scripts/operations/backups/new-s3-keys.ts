@@ -27,10 +27,12 @@ export async function sendNewS3Keys(live: Live, report: Report): Promise<void> {
   expectNewS3Keys();
   const { containers, backup } = await readBackupServers(live, 'keys');
   if (backup.s3 === undefined)
-    throw new UserError(`the backups of cluster ${prefix} go to a volume, which has no keys; backup.s3 names a bucket`);
+    throw new UserError(
+      `the backups of cluster ${prefix} go to a volume, which has no keys; --new-s3-keys is only for a cluster whose setting backup.s3 names a bucket`,
+    );
   if (backup.s3.metadataService !== undefined)
     throw new UserError(
-      `the servers of cluster ${prefix} use their machines' role; take backup.s3.metadataService out, and deploy with the keys`,
+      `the servers of cluster ${prefix} use their machines' role in the cloud to reach the bucket, and have no S3 keys to replace. To use keys instead, take backup.s3.metadataService out, and deploy with the keys`,
     );
   const archive = await changeArchives({ prefix, docker, containers }, async () => {
     const inUse = currentArchive(prefix);

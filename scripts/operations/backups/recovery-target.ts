@@ -38,7 +38,9 @@ export function parseRecoveryTarget(text: string, present = thisMachine()): Reco
   const form = `write it as ${timeExample}, followed by a zone such as UTC, +01 or Europe/Berlin unless it is local time. ${orRestorePoint}`;
   if (/^now$/i.test(given)) throw new UserError(`"${given}" is not archived yet; write latest for the newest moment`);
   if (/\sago$/i.test(given))
-    throw new UserError(`"${given}" is no exact time; write a number of seconds, minutes, hours, days or weeks`);
+    throw new UserError(
+      `"${given}" is no exact time; write a number of seconds, minutes, hours, days or weeks, as in "90 minutes ago"`,
+    );
   if (/\S[T ].*\d:\d{2}|:\d{2} .*\d{2}[./-]\d/i.test(given))
     throw new UserError(`"${given}" is not a valid time; ${form}`);
   throw new UserError(`"${given}" needs both a date and a time; ${form}`);

@@ -65,7 +65,10 @@ export async function rehearse(
   const took = Math.round(performance.now() - begun);
   const note = snippets.annotateBackup(newest.name, `${rehearsalNote}=${Date.now()}/${took}`);
   const noted = await runIn(live.docker, container, note, { deadline });
-  if (!noted.ok) throw new UserError(`the backup can be restored, but that could not be noted: ${noted.problem}`);
+  if (!noted.ok)
+    throw new UserError(
+      `the backup can be restored, but that could not be noted: ${noted.problem}. The backup store therefore has no record of this rehearsal; fix the cause, then run this again`,
+    );
   await recordRehearsal(live, newest.name, { problem: '', report });
   await expectFound(archive, newest.name, openStores(prefix, { server: async () => Promise.resolve(server), end }));
   return { ...restored, backup: newest.name, took };

@@ -122,7 +122,9 @@ export async function reviewsOf(
 ): Promise<{ reviews: Review[]; secrets: string[] }> {
   const clusters = clustersIn(json);
   if (clusters.length === 0)
-    throw new UserError('there is no PgraftCluster in this plan; make it of the stack that has one');
+    throw new UserError(
+      'there is no PgraftCluster in this plan; make the Terraform plan in the stack that has one, and review that plan',
+    );
   const having = (side: 'deployed' | 'declared', other: typeof side) =>
     clusters
       .filter(({ prefix, plan }) => {

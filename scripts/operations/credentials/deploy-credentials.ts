@@ -24,7 +24,9 @@ import { writeLogins, type VolumeLogin } from './write-credentials.js';
 export async function deployCredentials(cluster: HookCluster, live: Live, report: Report): Promise<void> {
   const { prefix } = cluster;
   if (live.secrets === undefined)
-    throw new UserError(`no server of ${prefix} gives its secrets; start the servers, then deploy again`);
+    throw new UserError(
+      `no server of ${prefix} answered when asked for the cluster's passwords and keys; start the servers, then deploy again`,
+    );
   const password = live.secrets.application_password;
   const login = { volume: credentialsVolume(prefix), role: 'app', database: 'app', password };
   const site = await siteOf(cluster, live);

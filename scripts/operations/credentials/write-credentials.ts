@@ -84,7 +84,9 @@ export async function writeLogins(
   const naming = namingOf(tls);
   const state = tls && (await findTls(prefix, docker)).state;
   if (tls !== undefined && state === undefined && !mayLackAuthority)
-    throw new UserError(`no server of ${prefix} gives its CA; start the servers, then deploy again`);
+    throw new UserError(
+      `no server of ${prefix} answered when asked for the certificate of the cluster's CA, which the credentials volumes need; start the servers, then deploy again`,
+    );
   const policy = poolers && logins.some(({ role }) => role !== 'app') ? await readAccess(prefix, docker) : noRules;
   const { engines } = activeEngines(docker);
   for (const login of logins) {
@@ -196,7 +198,10 @@ async function volumesOfRole({ prefix, containers }: Servers, role: string, engi
   const volumes = (await volumesOn(engine, prefix)).filter((volume) => isVolumeOf(prefix, volume, role));
   const image = containers.find(({ machine }) => machine === engine.machine?.id)?.image;
   return volumes.map((volume) => {
-    if (image === undefined) throw new UserError(`no server runs beside volume ${volume}, whose image could write it`);
+    if (image === undefined)
+      throw new UserError(
+        `no server runs beside volume ${volume}: the volume is written with the image of a server on the same machine, and ${engine.name} has none; deploy the cluster, then run this again`,
+      );
     return { volume, image };
   });
 }

@@ -88,7 +88,7 @@ function expectChangeable(
     throw new UserError(`the promotion of cluster ${prefix} is not finished; run ${commandName('promote')}`);
   if (following !== undefined && following.source !== standbyOf.cluster && !again)
     throw new UserError(
-      `cluster ${prefix} has a copy of cluster ${following.source}; ${commandName('follow', '--again')} replaces it with one of ${standbyOf.cluster}`,
+      `cluster ${prefix} has a copy of cluster ${following.source}; ${commandName('follow', '--again')} replaces it with one of ${standbyOf.cluster}, the cluster that standbyOf names now`,
     );
 }
 

@@ -29,7 +29,7 @@ export async function recoverFromDisaster(
   const { prefix } = settings;
   if (isOwnApp(projectDirectory))
     throw new UserError(
-      `--as ${prefix}: this app declares its clusters itself; give the construct restoreFrom: { to: 'latest' } and deploy, or choose another name for a copy`,
+      `--as ${prefix}: cluster ${prefix} is declared in the code of your CDKTF app, so only a deploy of that app can create it again. To recover it from its backups, give the construct restoreFrom: { to: 'latest' } and deploy, or choose another name for a copy`,
     );
   const report = progressReport(progress);
   const docker = openDocker();

@@ -62,7 +62,7 @@ export function requestRelease(release: string, prefix: string): void {
   const given = process.env[variable];
   if (given !== undefined && given !== '') {
     throw new UserError(
-      `${variable} is ${given}, which wins: set it to ${release}, or unset it and run this again; nothing was changed`,
+      `${variable} is ${given}, which wins over the release that this command would choose: set it to ${release}, or unset it and run this again; nothing was changed`,
     );
   }
   rememberSettings(prefix, { postgresRelease: release });

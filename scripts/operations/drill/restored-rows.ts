@@ -60,7 +60,9 @@ export async function findMissingInRestore(
   // The image of the server on that machine is there already, so nothing has to be built.
   const beside = containers.find(({ container }) => docker.engineOf(container) === engine);
   if (beside?.image === undefined)
-    throw new UserError(`${engine.name} has no server whose image could read the backup`);
+    throw new UserError(
+      `${engine.name} has no server whose image could read the backup: the drill restores the backup on that machine, with the image of the server there; deploy the cluster, then run the drill again`,
+    );
   const server = { image: beside.image, environment: [...(beside.environment ?? [])] };
   const archive = await chooseArchive(live, settings);
   const archived = await archiveNow(live, report);

@@ -36,7 +36,9 @@ export function newLogin(): Login {
 
 export function superuserOf({ sql, secrets }: Live): { readonly sql: Sql; readonly password: string } {
   if (sql !== undefined && secrets !== undefined) return { sql, password: secrets.superuser_password };
-  throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
+  throw new UserError(
+    `the superuser password is not known: the secrets are missing from this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
+  );
 }
 
 /** Runs `work` with the superuser's sessions in that database. */

@@ -78,7 +78,9 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
 
 function expectHealthy(view: ClusterView, { sql }: Live): ClusterView {
   if (sql === undefined)
-    throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
+    throw new UserError(
+      `the superuser password is not known: the secrets are missing from this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
+    );
   if (votersOf(view).length === 1) {
     throw new UserError(
       `there is one server, and no candidate to take over: a drill needs two or more (${wayToThree(view)}); nothing was changed`,

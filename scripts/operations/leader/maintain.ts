@@ -97,7 +97,9 @@ class Maintenance {
   async begin(): Promise<NodeView> {
     const view = this.options.view ?? (await readWholeCluster(this.live));
     if (this.live.sql === undefined) {
-      throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
+      throw new UserError(
+        `the superuser password is not known: the secrets are missing from this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
+      );
     }
     const node = pickNode(view.nodes, this.options.node);
     expectCanStop(view, node);

@@ -97,7 +97,9 @@ class Run {
   ): Promise<SwitchoverPlan> {
     const view = await readExistingCluster(this.live, { askWorker: true });
     if (this.live.sql === undefined) {
-      throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
+      throw new UserError(
+        `the superuser password is not known: the secrets are missing from this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
+      );
     }
     const to = given === undefined ? undefined : pickNode(view.nodes, given);
     // during another switchover only one standby streams, which is no fault to report
@@ -186,7 +188,9 @@ class Run {
   async #call(from: NodeView, to: NodeView | undefined): Promise<void> {
     const { sql } = this.live;
     if (sql === undefined || from.endpoint === undefined) {
-      throw new UserError(`${from.container} cannot be asked: its port is not published; nothing was changed`);
+      throw new UserError(
+        `${from.container} cannot be asked: its port is not published, and this command has to connect to PostgreSQL there to begin the switchover; see ${commandName('status')}; nothing was changed`,
+      );
     }
     const question = { values: [to?.id ?? null], deadline: deadlines.call };
     try {

@@ -90,7 +90,7 @@ class Rotation {
     const { secrets } = this.live;
     if (secrets === undefined) {
       throw new UserError(
-        `the secrets of this cluster are neither here nor given by a server; run ${commandName('start')}`,
+        `the secrets of this cluster are neither here nor given by a server: its passwords and keys are not in this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
       );
     }
     const view = await readExistingCluster(this.live);

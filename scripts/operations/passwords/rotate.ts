@@ -53,7 +53,9 @@ export async function rotatePassword(
   expectLogin(role, await readLogins([role], live, query));
   const present = await spreadPasswords(prefix, { docker, report });
   if (present === undefined)
-    throw new UserError(`no server of ${prefix} gives its secrets; start them, then ${again()}`);
+    throw new UserError(
+      `no server of ${prefix} answered when asked for the cluster's passwords and keys; start the servers, then ${again()}`,
+    );
   const followClients = await prepareClients({ role, endsSessions }, live, query);
   const isStored = role === 'app' || role === 'postgres';
   const isCertificate = !isStored && (await needsCertificate(role, live));

@@ -95,7 +95,7 @@ async function updateCredentials(
 ): Promise<void> {
   const { prefix, docker } = live;
   const chosen = await spreadPasswords(prefix, { docker, report });
-  if (chosen === undefined) throw new Error('no server gives its secrets');
+  if (chosen === undefined) throw new Error('no server answered when asked for the passwords and keys of the cluster');
   const stored = Object.values(chosen.history).flat();
   const logins = await query<{ role: string; verifier: string }>(
     "select rolname as role, coalesce(rolpassword, '') as verifier from pg_authid where rolcanlogin or rolpassword is not null",

@@ -20,7 +20,10 @@ export async function settle(
   let limit = deadlines.healthy;
   const probe = async () => {
     const view = await look();
-    if (view === undefined) throw new UserError('no container of the cluster is left; see the output above');
+    if (view === undefined)
+      throw new UserError(
+        'no container of the cluster is left; see the output above for what may have removed them. Check with docker ps --all that you use the right Docker engine, then deploy again to create the containers',
+      );
     if (isCopying(view)) limit = Math.min(clock.now() - start + deadlines.healthy, deadlines.copied);
     const problems = ownProblemsOf(view);
     return problems.length === 0 ? found(view) : notYetIn(view, problems.join('; '));

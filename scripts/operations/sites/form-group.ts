@@ -138,6 +138,8 @@ async function join(container: string, lines: readonly string[], docker: Docker)
 export async function joinLater(container: string, { prefix, nodes }: HookCluster, docker: Docker): Promise<void> {
   const key = (await refreshSecrets(docker, prefix))?.raft_key;
   if (key === undefined)
-    throw new UserError(`no server of ${prefix} gives its secrets; start them, then run this again`);
+    throw new UserError(
+      `no server of ${prefix} answered when asked for the cluster's passwords and keys; start the servers, then run this again`,
+    );
   await join(container, [key, 'none', initialClusterOf(nodes), 'later'], docker);
 }

@@ -22,7 +22,7 @@ export async function sendFollowersS3Keys({ cluster, site }: RecordedStandby, li
   const { s3 } = site.following.archive;
   if (s3 === undefined || s3.metadataService !== undefined)
     throw new UserError(
-      `the servers of cluster ${prefix} use their machines' role; take metadataService out, and deploy with the keys`,
+      `the servers of cluster ${prefix} use their machines' role in the cloud to reach the bucket, and have no S3 keys to replace. To use keys instead, take metadataService out, and deploy with the keys`,
     );
   const containers = await expectAllRunning(live, 'keys');
   const servers = await Promise.all(

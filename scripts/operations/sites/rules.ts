@@ -61,6 +61,6 @@ export async function pendingSource(cluster: HookCluster, site: Site, docker: Do
 
 export function movedError(source: string, target: string): UserError {
   return new UserError(
-    `cluster ${source} is demoted in favour of cluster ${target}, so its archive lacks all later commits; follow the cluster that accepts writes`,
+    `cluster ${source} is demoted in favour of cluster ${target}, so its archive lacks all later commits; follow the cluster that accepts writes, by naming it in standbyOf`,
   );
 }

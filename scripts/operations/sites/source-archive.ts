@@ -116,13 +116,13 @@ function chooseName(
   if (name !== undefined && names.includes(name)) return name;
   if (names.length === 0)
     throw new UserError(
-      `${where} has no archive of cluster ${source}; deploy that with backup.s3 first, or correct standbyOf`,
+      `${where} has no archive of cluster ${source}; deploy that cluster with backup.s3 first, or correct standbyOf`,
     );
   if (name !== undefined) throw new UserError(`${where} has no archive ${name}; choose one of ${names.join(', ')}`);
   const [end, ...others] = endsOf(archives);
   if (end !== undefined && others.length === 0) return end;
   throw new UserError(
-    `the archives of cluster ${source} fork into ${[end, ...others].join(' and ')}; move those that it no longer uses out of ` +
+    `the archives of cluster ${source} fork into ${[end, ...others].join(' and ')}, and it is not known which of them that cluster writes to; move those that it no longer uses out of ` +
       `${where}, or name the one in use: ${commandName('follow', '--archive')} <name>`,
   );
 }

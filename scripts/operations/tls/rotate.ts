@@ -49,7 +49,9 @@ export async function rotateTls(
   if (!isInForce(present)) throw new UserError(`cluster ${prefix} has no TLS; set tls to true, then deploy`);
   const signer = signerOf(present);
   if (signer === undefined)
-    throw new UserError(`cluster ${prefix} has a certificate of yours; replace the files that tls names, then deploy`);
+    throw new UserError(
+      `cluster ${prefix} has a certificate of yours, which this command cannot renew; replace the files that tls names, then deploy`,
+    );
   const missed = [
     ...containersOf(objects).flatMap((one) => (one.status === 'running' ? [] : one.container)),
     ...withoutLost(objects.machines)
@@ -58,7 +60,9 @@ export async function rotateTls(
   ];
   if (newAuthority && missed.length > 0) {
     const fix = `see ${commandName('status')}`;
-    throw new UserError(`nothing was changed: a new CA has to reach ${missed.join(', ')}, too; ${fix}`);
+    throw new UserError(
+      `nothing was changed: a new CA has to reach ${missed.join(', ')}, too; ${fix} for what is stopped or does not answer, bring that back, then run this again`,
+    );
   }
   const order = { prefix, names: namesOf(firstIn(present.certificate)), signer: newAuthority ? undefined : signer };
   const identity = await report.step('a certificate is issued', async () => issueCertificate(order));

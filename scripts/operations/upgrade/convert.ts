@@ -141,8 +141,9 @@ async function recover(cause: string, live: Live, report: Report): Promise<void>
   const settle = async () => settleUpgrade(prefix, await answeringObjects(prefix, docker), { docker, report });
   await settle().catch((error: unknown) => {
     throw new UserError(
-      `the upgrade was interrupted: ${cause}. The servers return to PostgreSQL ${oldestVersion} by themselves, unless ` +
-        `${commandName('status')} shows one that is ready; the next deploy then finishes or undoes it: ${messageOf(error)}`,
+      `the upgrade was interrupted: ${cause}. The servers return to PostgreSQL ${oldestVersion} by themselves, unless the upgrade had reached its last step. ` +
+        `In that case ${commandName('status')} may say that a server "is ready for PostgreSQL ${newestVersion}", and that server stays stopped until you deploy again; ` +
+        `the next deploy then finishes or undoes the upgrade. This deploy could do neither: ${messageOf(error)}`,
     );
   });
   if ((await readDataVersion(prefix, docker)) !== newestVersion)

@@ -62,6 +62,8 @@ async function rateOf(source: string, targets: readonly string[], { docker, cloc
     if (!(bytes > 0)) throw new UserError('nothing has arrived');
     return bytes / ((clock.now() - began) / 1000);
   } catch (error) {
-    throw new UserError(`the transfer to the standbys could not be timed: ${messageOf(error)}; deploy again`);
+    throw new UserError(
+      `the transfer to the standbys could not be timed, which is needed to estimate how long the upgrade pauses the cluster: ${messageOf(error)}; deploy again`,
+    );
   }
 }

@@ -40,7 +40,10 @@ export async function findIndexRefusals(query: Query, report: Pick<Report, 'note
         // a vacuum against wraparound may hold its lock for hours, and the pause ends it
         else if (codeOf(error) === lockNotAvailable)
           report.note(`warning: whether its indexes can be rebuilt is not known for ${table}`);
-        else throw new UserError(`the indexes could not be tried on ${table}; ANALYZE must work there`);
+        else
+          throw new UserError(
+            `the indexes could not be tried on ${table}; ANALYZE must work there, because the deploy uses it to check that the table's indexes can be rebuilt after the upgrade. Fix that error, then deploy again`,
+          );
       });
   });
   return failures.length === 0

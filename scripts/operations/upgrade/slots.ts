@@ -1,4 +1,5 @@
 /** Logical slots in an upgrade. pg_upgrade takes only those whose consumers have confirmed every commit. */
+import { commandName } from '../../../base/commands.mjs';
 import type { Query } from '../../catalog/session.js';
 import type { Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
@@ -36,7 +37,7 @@ export async function findReaders(query: Query): Promise<Readers> {
     row?.hasRecord === true ? await query<{ name: string }>('select slot_name as name from pgraft_lost_slots') : [];
   if (lost === undefined) return { hasSlots: row?.hasSlots === true, hasConsumers: row?.hasConsumers === true };
   throw new UserError(
-    `the logical slot ${lost.name} was lost, so the upgrade has not begun; acknowledge that, then deploy again`,
+    `the logical slot ${lost.name} was lost, so the upgrade has not begun; acknowledge that by deleting the slot's row from the table pgraft_lost_slots, as ${commandName('status')} shows, then deploy again`,
   );
 }
 

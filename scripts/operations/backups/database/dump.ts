@@ -132,7 +132,9 @@ export async function findFormerDatabase(server: Session, name: string): Promise
   const found = all.find((database) => database.name === name);
   if (found !== undefined) return found;
   const names = all.map((database) => shownName(database.name)).join(', ');
-  throw new UserError(`--database ${shownName(name)}: there was none at that time, only ${names}; correct it or --to`);
+  throw new UserError(
+    `--database ${shownName(name)}: there was none at that time, only ${names}; correct it or --to: give one of these names, or a time at which that database existed`,
+  );
 }
 
 /** @param cluster as it is now, with all its roles @throws UserError; InterruptedError */

@@ -87,7 +87,9 @@ describe('a release that is asked for', () => {
     vi.stubEnv('PGRAFT_POSTGRES_RELEASE', older);
     expect(() => {
       requestRelease(newer, prefix);
-    }).toThrow(`PGRAFT_POSTGRES_RELEASE is ${older}, which wins: set it to ${newer}`);
+    }).toThrow(
+      `PGRAFT_POSTGRES_RELEASE is ${older}, which wins over the release that this command would choose: set it to ${newer}`,
+    );
   });
 
   it.each(['17', '16.4', '18.1-1', '17.12 && true', '17.12;'])('%s is no release of PostgreSQL 17', (text) => {
