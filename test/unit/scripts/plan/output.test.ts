@@ -12,6 +12,7 @@ vi.mock('../../../../scripts/app/find-cluster.js', () => ({ isAboutApp: () => tr
 vi.mock('../../../../scripts/app/plan-app.js', () => ({
   withAppPlan: (_options: unknown, work: (plan: object) => unknown) =>
     work({
+      stack: { clusters: [] },
       unproven: [],
       reviews: [plannedFrom({ ...deployed, nodes: 1 })],
       text: 'the raw plan',
