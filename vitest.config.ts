@@ -23,7 +23,7 @@ const forClusters = Math.min(cores, 3);
 
 /** These hold the product to a time, or need both cores: each has the machine to itself. */
 const alone = matching([
-  ...inside('cluster', 'changes drill heartbeat lifecycle sites walk'),
+  ...inside('cluster', 'changes drill heartbeat lifecycle shown-output sites walk'),
   ...inside('hosts', 'company dead-machines drill move operate rig systemd zones'),
   ...byDepth({ small: [], full: ['hosts/lifecycle'] }),
   ...inside('faults', 'new-voter operations running-cluster slow-replay stalls'),

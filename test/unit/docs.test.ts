@@ -61,12 +61,4 @@ describe('the documentation', () => {
     expect(mentions.length).toBeGreaterThan(20);
     expect(mentions.filter(({ target }) => !exists(target))).toEqual([]);
   });
-
-  it('quotes in the README only what the plan review prints', () => {
-    const linesOf = (text: string) => text.split('\n').map((line) => line.replace(/ +/g, ' ').replace(/-{3,}/g, '---'));
-    const review = linesOf(read('test/unit/scripts/plan/golden/grow-from-3-to-5.md'));
-    const quoted = linesOf(read('README.md')).flatMap((line) => (line.startsWith('> ') ? line.slice(2) : []));
-    expect(quoted.length).toBeGreaterThan(5);
-    expect(review).toEqual(expect.arrayContaining(quoted));
-  });
 });

@@ -56,6 +56,7 @@ export const suites: readonly Suite[] = [
       ...inside('cluster', 'adopt cancelled/lost-state dead-runner first-steps interruption marker protection-own-app'),
       'hosts/from-ci',
       'cluster/quiet-deploy',
+      'cluster/shown-output',
     ],
   },
   { name: 'heartbeat', tests: ['cluster/heartbeat'] },
