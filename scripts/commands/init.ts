@@ -46,7 +46,9 @@ export async function run(): Promise<number> {
     );
   // the commands would go on to take that cluster, and not the one of the new app
   if (seemsStandalone('pgraft'))
-    throw new UserError('this directory has the standalone cluster pgraft; run init in another directory');
+    throw new UserError(
+      'the command start has already deployed the cluster pgraft from this directory, and the commands would take that cluster for the new one; run init in another directory',
+    );
   const onTerminal = async (question: string) =>
     ask(question, { output: process.stderr, interrupted: 'nothing was written' });
   const hasTerminal = process.stdin.isTTY && process.stderr.isTTY;

@@ -238,7 +238,7 @@ async function poolersServing(poolers: readonly Pooler[], { prefix, docker }: Li
   if (pooled || wantsSession) throw new UserError(`${cause}; leave out ${pooled ? '--pooler' : '--session'}`);
   if (inside && docker.machines !== undefined)
     throw new UserError(
-      `${cause}, and the containers of a machine have their address, so the servers take them for poolers and refuse the role too; leave out --container, and connect from a computer that is not one of the cluster's machines`,
+      `${cause}. A server cannot tell other containers on the cluster's machines from the poolers, so it refuses that role to them as well; leave out --container, and connect from a computer that is not one of the cluster's machines`,
     );
   return [];
 }

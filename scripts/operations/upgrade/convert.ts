@@ -143,7 +143,7 @@ async function recover(cause: string, live: Live, report: Report): Promise<void>
     throw new UserError(
       `the upgrade was interrupted: ${cause}. The servers return to PostgreSQL ${oldestVersion} by themselves, unless the upgrade had reached its last step. ` +
         `In that case ${commandName('status')} may say that a server "is ready for PostgreSQL ${newestVersion}", and that server stays stopped until you deploy again; ` +
-        `the next deploy then finishes or undoes the upgrade. This deploy could do neither: ${messageOf(error)}`,
+        `the next deploy then finishes or undoes the upgrade. This deploy has tried to finish or undo it, and has failed: ${messageOf(error)}`,
     );
   });
   if ((await readDataVersion(prefix, docker)) !== newestVersion)
