@@ -31,8 +31,8 @@ export interface RestoreDataOptions {
   readonly allowPartial?: boolean | undefined;
   /** The data is for a copy under another name, which has lost no slot. @default false */
   readonly isCopy?: boolean;
-  /** The data is only looked at, so an error advises no partial restore. @default - true without a volume */
-  readonly isRehearsal?: boolean;
+  /** What to do if the archive lacks commits. @default - that of the command restore, or of a rehearsal without a volume */
+  readonly shortfallFix?: string | undefined;
   readonly report: Report;
   readonly end: AbortSignal;
 }
@@ -50,7 +50,7 @@ export interface RestoredData {
 /** Milliseconds between progress lines. */
 const progressInterval = 2_000;
 const restoreFix = `Repair the store and try again, or add --allow-partial to ${commandName('restore')}, which gives up the later commits.`;
-const rehearsalFix = `${commandName('backup')} makes a backup that has the later commits.`;
+export const rehearsalFix = `${commandName('backup')} makes a backup that has the later commits.`;
 
 /** @throws UserError when the restore fails, or stops short of what the archive holds; InterruptedError */
 export async function restoreData(options: RestoreDataOptions): Promise<RestoredData> {
@@ -105,7 +105,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
         .catch((error: unknown) => {
           if (end.aborted || allowPartial || !values.has('shortfall') || !(error instanceof UserError)) throw error;
           throw new UserError(
-            `${error.message}\n${(options.isRehearsal ?? volume === undefined) ? rehearsalFix : restoreFix}`,
+            `${error.message}\n${options.shortfallFix ?? (volume === undefined ? rehearsalFix : restoreFix)}`,
           );
         });
     },

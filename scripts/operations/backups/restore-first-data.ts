@@ -2,7 +2,6 @@
  * Gives a cluster without data its backup as first data, with the passwords that its clients have. The hook Join does
  * this between the start of the servers and their bootstrap, so the next deploy repeats an interrupted restore.
  */
-import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
 import { currentArchive, keepArchive, readArchives } from '../../state/archives.js';
@@ -15,6 +14,9 @@ import { askStore, restoreData, restoredText } from './restore-data.js';
 import { sourceText, staleWarning, type RestoreSource } from './restore-source.js';
 import { keepFormerPasswords, keepPasswords } from './stored-passwords.js';
 import type { Tools } from '../shared/tools.js';
+
+const ownStackFix =
+  'Repair the store and try again, or set restoreFrom.allowPartial, which gives up the later commits.';
 
 /** @returns `secrets` with the passwords of the restored data @throws UserError; InterruptedError */
 export async function restoreFirstData(
@@ -31,17 +33,13 @@ export async function restoreFirstData(
   if (currentArchive(prefix) !== undefined) await closeRecordedArchives({ prefix, docker });
   const stored = await askStore('list-passwords', source.archive, cluster, docker);
   const volume = volumeName(prefix, firstServerId(docker));
+  const shortfallFix = cluster.ownStack ? ownStackFix : undefined;
   const restored = await withCancellation(async ({ end }) =>
-    restoreData({ ...source, prefix, server, volume, report, end }),
+    restoreData({ ...source, prefix, server, volume, shortfallFix, report, end }),
   ).catch((error: unknown) => {
     if (!isRefusal(error)) throw error;
     // npm start takes only indented lines for the rest of a hook's error
-    const message = error.message.replaceAll('\n', '\n       ');
-    throw new UserError(
-      cluster.ownStack
-        ? message.replace(`${commandName('restore')} takes --allow-partial`, 'set restoreFrom.allowPartial')
-        : message,
-    );
+    throw new UserError(error.message.replaceAll('\n', '\n       '));
   });
   report.note(restoredText(restored));
   // on the servers, because the deploy that begins the next archive may be a later one, from another checkout

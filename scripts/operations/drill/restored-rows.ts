@@ -14,7 +14,7 @@ import {
 } from '../backups/database/temporary-server.js';
 import { archiveNow, makeBackup, readBackupsOf } from '../backups/make-backup.js';
 import { expectFound } from '../backups/rehearse.js';
-import { restoreData } from '../backups/restore-data.js';
+import { rehearsalFix, restoreData } from '../backups/restore-data.js';
 import { chooseArchive } from '../backups/restore.js';
 import { openStores } from '../backups/store-files.js';
 import { missingQuery, type Lack } from './missing-rows.js';
@@ -69,7 +69,7 @@ export async function findMissingInRestore(
   const volume = await createTemporaryVolume(engine, prefix);
   const restore = async () => {
     const moment = { kind: 'latest' } as const;
-    await restoreData({ archive, prefix, moment, server, volume, archived, isRehearsal: true, report, end });
+    await restoreData({ archive, prefix, moment, server, volume, archived, shortfallFix: rehearsalFix, report, end });
     return withTemporaryServer(engine, { volume, server, end }, async (session) =>
       readRows<{ id: number }>({ ...session, database }, missingQuery(ids)),
     );

@@ -60,7 +60,8 @@ const rows: Record<Name, Row> = {
 };
 
 /** What a cluster without a primary was told when that was taken for an outage. */
-const falsehoods = /voters? answers? and|has no backups|reports its members|no Raft leader|could not check|: undefined/;
+const falsehoods =
+  /voters? answers?, but|has no backups|reports its members|no Raft leader|could not check|: undefined/;
 
 let sites: TwoSites;
 
