@@ -1,7 +1,7 @@
 /** The output of a deploy at a terminal, with the real Terraform. Its resources are all `terraform_data`, so it needs no Docker. */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { lockInfoPath } from '../../../cluster/state-path.js';
@@ -82,7 +82,7 @@ describe('a deploy at a terminal', () => {
     expect(shown()).not.toContain('shop-guard');
 
     const [log = ''] = stack.logs();
-    expect(shown()).toContain(log);
+    expect(shown()).toContain(`is in ${relative(repository, log)}.`);
     expect(statSync(log).mode & 0o777).toBe(0o600);
     const logged = readFileSync(log, 'utf8');
     expect(logged).toMatch(/shop-guard will be created[^]*shop-guard: Creating[^]*Apply complete/);
