@@ -3,12 +3,11 @@
  * comment, and the database is marked by belonging to that role. A drill that is killed thus leaves nothing unmarked.
  */
 import { randomBytes } from 'node:crypto';
-import { commandName } from '../../../base/commands.mjs';
 import type { Endpoint } from '../../../cluster/endpoints.js';
 import { openClusterSql, type Live } from '../../access/open.js';
 import { escapeLiteral as literal, type Sql } from '../../access/sql.js';
-import { UserError } from '../../lib/errors.js';
 import { verifierOf } from '../../lib/verifier.js';
+import { missingPassword } from '../shared/expect-sql.js';
 
 export interface Login {
   readonly user: string;
@@ -36,9 +35,7 @@ export function newLogin(): Login {
 
 export function superuserOf({ sql, secrets }: Live): { readonly sql: Sql; readonly password: string } {
   if (sql !== undefined && secrets !== undefined) return { sql, password: secrets.superuser_password };
-  throw new UserError(
-    `the superuser password is not known: the secrets are missing from this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
-  );
+  throw missingPassword();
 }
 
 /** Runs `work` with the superuser's sessions in that database. */

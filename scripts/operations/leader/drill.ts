@@ -15,6 +15,7 @@ import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '
 import { awaitSlotCopies } from './await-slots.js';
 import { wayToThree } from './three-servers.js';
 import { withVerification } from '../../access/verification-record.js';
+import { expectSql } from '../shared/expect-sql.js';
 
 const deadlines = { call: 30_000, leads: 10_000, healthy: 60_000 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;
@@ -76,11 +77,8 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
   );
 }
 
-function expectHealthy(view: ClusterView, { sql }: Live): ClusterView {
-  if (sql === undefined)
-    throw new UserError(
-      `the superuser password is not known: the secrets are missing from this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
-    );
+function expectHealthy(view: ClusterView, live: Live): ClusterView {
+  expectSql(live);
   if (votersOf(view).length === 1) {
     throw new UserError(
       `there is one server, and no candidate to take over: a drill needs two or more (${wayToThree(view)}); nothing was changed`,

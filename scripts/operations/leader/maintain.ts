@@ -32,6 +32,7 @@ import { readPoolers } from '../../status/sidecars.js';
 import { standbyOf } from '../../status/standby.js';
 import { readWholeCluster } from '../../status/standby-records.js';
 import { expectNoShutdown, reboot } from '../machines/reboot.js';
+import { expectSql } from '../shared/expect-sql.js';
 
 const deadlines = { clients: 10_000, caughtUp: 60_000, pooler: 5_000, machine: 900_000 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;
@@ -96,11 +97,7 @@ class Maintenance {
 
   async begin(): Promise<NodeView> {
     const view = this.options.view ?? (await readWholeCluster(this.live));
-    if (this.live.sql === undefined) {
-      throw new UserError(
-        `the superuser password is not known: the secrets are missing from this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
-      );
-    }
+    expectSql(this.live);
     const node = pickNode(view.nodes, this.options.node);
     expectCanStop(view, node);
     this.#follows = standbyOf(view) !== undefined;

@@ -17,6 +17,7 @@ import { readSynchronousNames } from '../../status/synchronous-set.js';
 import { withClientsHeld, type HoldOptions } from '../clients/hold-clients.js';
 import { awaitSlotCopies } from './await-slots.js';
 import { planSwitchover, type PlanOptions, type SwitchoverPlan } from './switchover-plan.js';
+import { expectSql } from '../shared/expect-sql.js';
 
 // a copy takes as long as the data is large
 const deadlines = {
@@ -96,11 +97,7 @@ class Run {
     progress: (line: string) => void,
   ): Promise<SwitchoverPlan> {
     const view = await readExistingCluster(this.live, { askWorker: true });
-    if (this.live.sql === undefined) {
-      throw new UserError(
-        `the superuser password is not known: the secrets are missing from this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
-      );
-    }
+    expectSql(this.live);
     const to = given === undefined ? undefined : pickNode(view.nodes, given);
     // during another switchover only one standby streams, which is no fault to report
     const others = await this.#concurrentChanges(view);
