@@ -2,22 +2,11 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { homedir } from 'node:os';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { withLock } from '../../base/lock.mjs';
 import { addressOf } from '../../cluster/endpoints.js';
 import { eventually } from '../support/eventually.js';
+import { ensureRegistryProgram } from '../support/registry-program.js';
 import { issueStoreCertificate } from '../support/s3-store.js';
 import { mustRun } from '../support/shell.js';
 import type { Rig } from './rig.js';
@@ -52,7 +41,7 @@ export class ImageRegistry {
     for (const host of rig.hosts)
       cpSync(join(directory, 'store.pem'), join(host.directory, 'etc', 'certs.d', addressOf(endpoint), 'ca.crt'));
     const loopback = addressOf(await rig.network.forward(endpoint));
-    const registry = new ImageRegistry(rig, await ensureProgram(), directory, loopback);
+    const registry = new ImageRegistry(rig, await ensureRegistryProgram(), directory, loopback);
     // it takes only bcrypt
     const salt = `$2b$04$${randomBytes(11).toString('hex')}`;
     const { stdout } = await mustRun('perl', ['-e', 'print crypt($ARGV[0], $ARGV[1])', registry.#password, salt]);
@@ -118,22 +107,4 @@ export class ImageRegistry {
 
 function encoded(password: string): string {
   return Buffer.from(`${user}:${password}`).toString('base64');
-}
-
-/** The package is only unpacked. Installed, it would start a registry on all addresses of this machine. */
-async function ensureProgram(): Promise<string> {
-  const cache = join(homedir(), '.cache', 'pgraft-tests');
-  const program = join(cache, 'docker-registry');
-  mkdirSync(cache, { recursive: true });
-  const unpack = async () => {
-    if (existsSync(program)) return;
-    const cwd = mkdtempSync(`${program}-`);
-    await mustRun('sh', ['-ec', 'apt-get update -q; apt-get download docker-registry; dpkg-deb --extract ./*.deb .'], {
-      cwd,
-    });
-    renameSync(join(cwd, 'usr', 'bin', 'docker-registry'), program);
-    rmSync(cwd, { recursive: true });
-  };
-  await withLock(`${program}.lock`, unpack, () => undefined);
-  return program;
 }

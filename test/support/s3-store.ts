@@ -57,7 +57,8 @@ export class S3Store {
   readonly proxy: StoreProxy;
 
   private constructor(
-    private readonly name: string,
+    /** Of its container. */
+    readonly name: string,
     private readonly directory: string,
   ) {
     this.settings = { bucket: 'backups', endpoint: `${host}:9443`, certificate: join(directory, 'store.pem') };

@@ -21,18 +21,20 @@ const program = `
 export class Receiver {
   readonly #name = `pgtest-${process.pid}-receiver`;
 
-  async open(): Promise<void> {
-    await docker('network', 'create', '--internal', this.#name);
+  /** @param beside a container whose networks and addresses it shares. @default - it has its own, and joins with join() */
+  async open(beside?: string): Promise<void> {
+    if (beside === undefined) await docker('network', 'create', '--internal', this.#name);
+    const network = beside === undefined ? this.#name : `container:${beside}`;
     await docker(
-      ...['run', '--detach', '--name', this.#name, '--network', this.#name, '--no-healthcheck'],
+      ...['run', '--detach', '--name', this.#name, '--network', network, '--no-healthcheck'],
       ...['--volume', `${process.execPath}:/node:ro`, '--entrypoint', '/node', ensureImage(), '--eval', program],
     );
     const log = async () => docker('logs', this.#name);
     await eventually('the receiver to listen', log, (text) => text.includes('listens'), wide);
   }
 
-  url(path: string): string {
-    return `http://receiver:8080${path}`;
+  url(path: string, host = 'receiver'): string {
+    return `http://${host}:8080${path}`;
   }
 
   async join(prefix: string): Promise<void> {

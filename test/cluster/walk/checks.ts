@@ -5,6 +5,7 @@ import { pollArchive } from '../../support/poll-archive.js';
 import { awaitHealth } from './advice.js';
 import type { Application } from './application.js';
 import { awaitArchived } from './archive.js';
+import { expectHeartbeats } from './heartbeats.js';
 import { expectInForce } from './in-force.js';
 import type { Changes, Logins } from './logins.js';
 import type { Team } from './team.js';
@@ -26,10 +27,12 @@ export async function expectAllWell(team: Team, application: Application, logins
   };
   await Promise.all([...(await team.servers()).map(hasAll), awaitArchived(team)]);
   await Promise.all([expectInForce(team), expectWhole(team.sqlIn('shop'), { part: 'whole' })]);
-  if (team.model.standby === undefined) return;
-  const followers = await team.servers(team.standbySite);
-  await pollArchive(followers);
-  await Promise.all(followers.map(hasAll));
-  await awaitHealth(team, team.standbySite);
-  await logins.expectReaders();
+  if (team.model.standby !== undefined) {
+    const followers = await team.servers(team.standbySite);
+    await pollArchive(followers);
+    await Promise.all(followers.map(hasAll));
+    await awaitHealth(team, team.standbySite);
+    await logins.expectReaders();
+  }
+  await expectHeartbeats(team);
 }

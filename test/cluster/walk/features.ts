@@ -41,6 +41,9 @@ const table = {
   tls: { setting: 'tls', warnsOff: /TLS/ },
   required: { setting: 'requireTls', needs: 'tls', warnsOn: /without TLS are refused/ },
   protect: { setting: 'protectData', warnsOff: /protect/i },
+  patched: { setting: 'patchDate' },
+  registry: { setting: 'imageRepository' },
+  heartbeat: { setting: 'heartbeat', warnsOff: /heartbeat is turned off/ },
 } as const satisfies Record<string, Described>;
 
 export type Feature = keyof typeof table;
@@ -63,9 +66,13 @@ export interface Surroundings {
   readonly ports: Ports;
   readonly s3: object;
   readonly recipients: readonly string[];
+  readonly repository: string;
+  /** The name of the variable that has the URL of this site's heartbeat. */
+  readonly heartbeat: string;
 }
 
 export const otherAddress = '127.0.0.2';
+export const patchDate = '2027-01-05';
 
 /** Whether each feature has the one that it needs. */
 export function isValid(on: readonly Feature[]): boolean {
@@ -76,7 +83,7 @@ export function serversOf(on: readonly Feature[]): number {
   return on.includes('report') ? 4 : on.includes('three') ? 3 : 1;
 }
 
-export function propsOf(on: readonly Feature[], { ports, s3, recipients }: Surroundings) {
+export function propsOf(on: readonly Feature[], { ports, s3, recipients, repository, heartbeat }: Surroundings) {
   const where = <T>(feature: Feature, value: T) => (on.includes(feature) ? value : undefined);
   const { roles, databases, packages, preloadLibraries, postgresSettings } = wholeProps();
   return {
@@ -111,5 +118,8 @@ export function propsOf(on: readonly Feature[], { ports, s3, recipients }: Surro
     tls: where('tls', true),
     requireTls: where('required', true),
     protectData: where('protect', true),
+    patchDate: where('patched', patchDate),
+    imageRepository: where('registry', repository),
+    heartbeat: where('heartbeat', heartbeat),
   };
 }

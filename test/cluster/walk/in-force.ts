@@ -1,12 +1,15 @@
 /** Whether the servers have what the code declares, and nothing that it no longer does. */
 import { expect } from 'vitest';
+import { companionTag, imageTag } from '../../../cluster/image-tag.js';
+import { patchLabel } from '../../../cluster/topology.js';
+import { projectDirectory } from '../../../scripts/lib/paths.js';
 import { holdersOf } from '../../support/docker-objects.js';
 import { docker, dockerLines } from '../../support/shell.js';
-import { featureNames, otherAddress, serversOf, type Feature } from './features.js';
+import { featureNames, otherAddress, patchDate, serversOf, type Feature } from './features.js';
 import type { Team } from './team.js';
 
 interface Container {
-  readonly Config: { readonly Env: readonly string[] };
+  readonly Config: { readonly Env: readonly string[]; readonly Labels: Readonly<Record<string, string>> };
   readonly HostConfig: {
     readonly Memory: number;
     readonly ShmSize: number;
@@ -64,6 +67,7 @@ export async function expectInForce(team: Team): Promise<void> {
       pooler: running.includes(`${prefix}-rw`),
       exporter: running.includes(`${prefix}-exporter`),
       protect: holders.length > 0,
+      patched: Config.Labels[patchLabel] === patchDate,
     };
     expect(store, `the S3 keys of ${server}`).toContain(team.s3Keys['PGRAFT_S3_SECRET']);
     const wrong = featureNames.filter((feature) => found[feature] === !on.includes(feature));
@@ -74,6 +78,21 @@ export async function expectInForce(team: Team): Promise<void> {
     const store = await docker('exec', server, 'cat', '/var/lib/postgresql/cluster/follow/store/store.conf');
     expect(store, `the S3 keys of ${server}`).toContain(team.s3Keys['PGRAFT_S3_SECRET']);
   }
+  if (on.includes('registry')) await expectPushed(team);
   if (on.includes('preferred')) expect(await team.primary()).toBe(`${prefix}-replica1`);
   if (on.includes('crm')) expect(await team.sqlIn('crm')('select 1')).toBe('1');
+}
+
+/** The registry has the image of the servers, and those of the poolers and the exporter if they run. */
+async function expectPushed(team: Team): Promise<void> {
+  const { on } = team.model;
+  const [settings, tags] = [team.props(), await team.registry.tags()];
+  const images = [
+    imageTag(projectDirectory, settings),
+    ...(['pooler', 'exporter'] as const)
+      .filter((one) => on.includes(one))
+      .map((one) => companionTag(one, projectDirectory, settings)),
+  ];
+  for (const image of images)
+    expect(tags).toContainEqual(expect.stringMatching(`${image.replace(/.*:/, '')}-[a-z]\\w+64$`));
 }

@@ -1,4 +1,4 @@
-/** A team's app, with a stack and a remote state for each site, an S3 store, and the folders of its checkouts. */
+/** A team's app, with a stack and a remote state for each site, an S3 store, a registry, a receiver of heartbeats, and the folders of its checkouts. */
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
@@ -11,10 +11,12 @@ import { OwnApp } from '../../support/own-app.js';
 import { S3Store } from '../../support/s3-store.js';
 import { docker, type RunOptions } from '../../support/shell.js';
 import { startBackend, type StateBackend } from '../../support/state-backend.js';
+import { Receiver } from '../heartbeat/receiver.js';
 import { ensureLivedInImage } from '../lived-in/plain-server.js';
 import { otherSite, type SiteName } from '../sites/two-sites.js';
 import { propsOf, type Ports } from './features.js';
 import { featuresAt, sitesOf, type Folder, type Model } from './model.js';
+import { Registry } from './registry.js';
 
 const ageKeys = [await generateIdentity(), await generateIdentity()];
 const recipients = await Promise.all(ageKeys.map(async (key) => identityToRecipient(key)));
@@ -43,12 +45,17 @@ export class Team {
     readonly app: OwnApp,
     readonly store: S3Store,
     readonly backend: StateBackend,
+    readonly registry: Registry,
+    readonly receiver: Receiver,
     readonly ports: Readonly<Record<SiteName, Ports>>,
     readonly sparePorts: Ports,
     /** As it is in the code. */
     public model: Model,
   ) {
     this.s3Keys = store.keys;
+    // as secrets of CI, which every job has
+    for (const site of ['east', 'west'] as const)
+      app.env[this.#heartbeatVariable(site)] = receiver.url(`/${site}`, 'store');
   }
 
   static async open(model: Model): Promise<Team> {
@@ -63,7 +70,11 @@ export class Team {
       companions: await app.takePorts(),
     });
     const ports = { east: await take(), west: await take() };
-    return new Team(app, store, await startBackend(app), ports, await take(), model);
+    const registry = await Registry.open(await app.takePorts());
+    // beside the store, the receiver is on the network of every cluster without joining it
+    const receiver = new Receiver();
+    await receiver.open(store.name);
+    return new Team(app, store, await startBackend(app), registry, receiver, ports, await take(), model);
   }
 
   /** What a recovery needs: the store's keys, and the private key of the newest recipient alone. */
@@ -80,7 +91,13 @@ export class Team {
   }
 
   props(site = this.model.serving) {
-    return propsOf(featuresAt(site, this.model), { ports: this.ports[site], s3: this.store.settings, recipients });
+    return propsOf(featuresAt(site, this.model), {
+      ports: this.ports[site],
+      s3: this.store.settings,
+      recipients,
+      repository: this.registry.repository,
+      heartbeat: this.#heartbeatVariable(site),
+    });
   }
 
   /** Writes the code. @param more props of the site that serves, which the next call removes */
@@ -164,8 +181,14 @@ export class Team {
 
   async close(): Promise<void> {
     this.backend.stop();
+    await this.registry.close();
+    await this.receiver.close();
     await this.store.close();
     await this.app.close();
+  }
+
+  #heartbeatVariable(site: SiteName): string {
+    return `${this.prefix(site).toUpperCase().replaceAll('-', '_')}_HEARTBEAT_URL`;
   }
 
   #path(name: string): string {

@@ -3,8 +3,11 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { byDepth } from '../../support/depth.js';
 import { logsOf } from '../../support/docker-objects.js';
+import { ensureImageFor } from '../../support/image.js';
+import { wholeProps } from '../../support/lived-in/declaration.js';
 import { seed } from '../../support/seed.js';
 import { allPairs, Dealer } from './deal.js';
+import { patchDate } from './features.js';
 import { nothing, parseSteps, stepText, type Step } from './model.js';
 import { mutantNamed, plant } from './mutants.js';
 import { Team } from './team.js';
@@ -28,10 +31,12 @@ let walker: Walker;
 const taken: string[] = [];
 
 beforeAll(async () => {
+  // a plain cdktf deploy of a test builds no image
+  ensureImageFor({ packages: wholeProps().packages, patchDate });
   team = await Team.open(nothing);
   walker = new Walker(team);
   if (mutant !== undefined) await plant(mutant, team.app.directory);
-});
+}, 25 * minute);
 afterAll(async () => {
   await (walker as Walker | undefined)?.end();
   await (team as Team | undefined)?.close();
