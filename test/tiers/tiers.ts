@@ -121,6 +121,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'faults/mixed-versions',
     ],
   },
+  'upgrade-whole': { long: ['cluster/upgrade-whole'] },
   'interrupted-deploys': { long: ['faults/interruption/campaign'] },
   'interrupted-operations': { long: inside('faults/interruption', 'at-once operations docker-operations') },
   'dead-runner': { long: ['cluster/dead-runner', 'faults/mixed-pause'] },

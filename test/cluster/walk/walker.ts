@@ -48,6 +48,10 @@ export class Walker {
     await expectAllWell(team, this.#application, this.#logins, changes);
   }
 
+  acknowledgedWrites(): number {
+    return this.#application.acknowledged().length;
+  }
+
   async end(): Promise<void> {
     await this.#application.end();
   }
