@@ -99,7 +99,7 @@ describe('one server', { concurrent: true }, () => {
     await allow('u-w');
     const since = Date.now();
     await one.sql('primary', 'create table notes (); select pg_switch_wal()');
-    await expectStop(one, path, since, 15 * minute, ['WAL waits for the archive']);
+    await expectStop(one, path, since, 15 * minute, ['the primary is late in archiving its WAL']);
     await allow('u+w');
     await receiver.next(path);
   });

@@ -183,7 +183,7 @@ describe('a volume in use', () => {
       second.create();
       await second.reaches({
         phase: 'starting',
-        message: 'another container uses this volume; waits 30 s for its end',
+        message: 'another container uses this volume; waits up to 30 s for that container to stop',
       });
       expect(second.attempt(['pgrep', '-x', 'postgres'])).toEqual(notFound);
       docker(['kill', primary.hostname]);

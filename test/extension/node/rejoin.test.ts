@@ -181,8 +181,8 @@ describe('R7: without a confirmed primary', () => {
     await target.reaches({
       phase: 'rejoining',
       message:
-        'the data is not whole and must not be started: waits for the confirmed primary of term 1 or newer: ' +
-        `${source.hostname} is the primary of term 0 only`,
+        'the data is half rewound or cloned, and must not be started: waits for the confirmed primary of term 1 or newer: ' +
+        `${source.hostname} is the primary of the outdated term 0`,
     });
     expect(target.attempt(['pgrep', '-x', 'postgres'])).toEqual(notFound);
     forked.answerAs({});

@@ -90,7 +90,7 @@ const ofOtherData = /do not belong together/;
 const notes: readonly Damage[] = [
   { file: 'pgraft/formed', damage: 'cut off', script: 'cut pgraft/formed', ending: anew(/formed" is damaged/) },
   { file: 'pgraft/formed', damage: 'a bit flipped', script: 'flip pgraft/formed', ending: anew(/formed" is damaged/) },
-  { file: 'pgraft/formed', damage: 'missing', script: 'rm pgraft/formed', ending: anew(/its owner is unknown/) },
+  { file: 'pgraft/formed', damage: 'missing', script: 'rm pgraft/formed', ending: anew(/Raft log belongs to/) },
   { file: 'pgraft/promised', damage: 'cut off', script: 'cut pgraft/promised', ending: anew(/it is damaged/) },
   { file: 'pgraft/promised', damage: 'a bit flipped', script: 'flip pgraft/promised 5', ending: same },
   {

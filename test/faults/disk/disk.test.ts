@@ -40,7 +40,7 @@ interface Row {
 const lacksRoom = 'the file system of pg_wal is nearly full: free some space, or streaming will stop';
 const cannotCopy = 'No space left on device: make room on its disk); it is tried again';
 const copiesAgain = 'No space left on device: make room on its disk), primary of term';
-const waitsForRoom = 'make room on its disk; the copy begins as soon as it fits';
+const waitsForRoom = "make room on this server's disk; the copy begins as soon as it fits";
 const isFull = `${volume}/pgraft cannot be written (No space left on device): make room on its disk`;
 const isReadOnly = `${volume}/pgraft cannot be written (Read-only file system): see the kernel's log for the reason`;
 

@@ -21,7 +21,7 @@ describe('a clone', () => {
     await during(fillDisk(cluster, one, 400 * megabyte), async () => {
       await one.query('SELECT pg_promote(false)');
       await logs(one, 'before it fills the disk', 40_000);
-      await one.node.reaches({ message: /^no room for a copy .* make room on its disk; the copy begins as soon/ });
+      await one.node.reaches({ message: /^no room for a copy .* on this server's disk; the copy begins as soon/ });
       expect(one.node.attempt(['pgrep', 'pg_basebackup']).stdout).toBe('');
       expect(await one.log()).not.toContain('No space left on device');
       await primary.onVolume(`rm ${major}/main/ballast`);

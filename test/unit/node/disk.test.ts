@@ -61,7 +61,7 @@ describe('whether the disk takes what a start needs', () => {
     expect(stdout).toBe('went on with room\n');
     expect(stderr.split('cannot be written (No space left on device)').length - 1).toBe(1);
     expect(node.read('var/run/postgresql/pgraft-node.phase')).toMatch(
-      /^starting\n.*make room on its disk; PostgreSQL is started as soon as it can be\n\n$/,
+      /^starting\n.*make room on its disk; PostgreSQL is started as soon as that directory can be written\n\n$/,
     );
   });
 

@@ -151,7 +151,7 @@ describe('steps', () => {
       fine() { :; }
       run_step fine; echo "$child_status"`);
     expect(stdout.trim().split('\n')).toEqual([
-      '1: it ended with status 1 and no message; see the log',
+      '1: the last attempt ended with status 1 and no message; see the log',
       '1: the disk is full; make room',
       '0',
     ]);

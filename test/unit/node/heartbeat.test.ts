@@ -150,7 +150,7 @@ describe('a fault', () => {
     ['a failover is not safe', {}, edit('primary', 'safe 1', 'safe 0'), 120],
     ['the disk of pgraft-replica2 has less than 10 % left', {}, edit('replica2', 'bytes 100$', 'bytes 99'), 300],
     ['the disk of pgraft-replica2 is not known', {}, edit('replica2', '.*volume.*', ''), 300],
-    ['WAL waits for the archive', backup, 'echo 0 >archives', 300],
+    ['the primary is late in archiving its WAL', backup, 'echo 0 >archives', 300],
     ['the primary archives nothing', backup, 'rm "$store_file"', 300],
     ['the last backup has failed', backup, 'touch "$backup_failure_file"', 900],
     ['may lack a file', backup, 'touch "$recovery_problem_file"', 300],
@@ -172,7 +172,7 @@ describe('a fault', () => {
     ['no server reports that it accepts writes', edit('primary', 'writable 1', 'writable 0')],
     ['no server reports that it accepts writes', 'echo west >"$demoted_file"'],
     ['the newest commits cannot be restored', 'echo 0 >sound'],
-    ['has not answered', 'rm sound'],
+    ['a query that checks the backup archive has failed', 'rm sound'],
     ['the record of the declared servers cannot be read', 'echo { >"$cluster_dir/records/declaration.json"'],
   ])('"%s" stops them at once: %s', (fault, cause) => {
     declare(backup);

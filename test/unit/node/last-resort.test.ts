@@ -73,7 +73,7 @@ describe('the last resort', () => {
 
   it('recover is refused with data that may not be whole', () => {
     node.write(rejoinFile, 'how often\n');
-    expect(node.command(['recover']).stderr).toContain('it cannot go on with this data; recover from another server');
+    expect(node.command(['recover']).stderr).toContain('cannot form the new Raft group; recover from another server');
     node.request('rewind', { state: 'working' });
     expect(node.command(['recover']).stderr).toContain('half rewound or cloned; recover from another server');
     expect(node.has(request)).toBe(false);
@@ -82,7 +82,7 @@ describe('the last resort', () => {
   it('recover accepts data that is not complete only on confirmation that no server has complete data', () => {
     node.request('clone', { state: 'done' });
     expect(node.command(['recover', '4']).stderr).toMatch(
-      /not complete yet; .* say pgraft-node recover 4 incomplete$/m,
+      /not complete yet; .* run pgraft-node recover 4 incomplete$/m,
     );
     expect(node.command(['recover', '4', 'whole']).stderr).toContain("'whole' is not the word incomplete");
     expect(node.has(request)).toBe(false);

@@ -46,7 +46,7 @@ describe('a search that finds no primary', () => {
     [
       'has no room',
       `${connection}FATAL:  sorry, too many clients already`,
-      'cannot log in to host2: FATAL: sorry, too many clients already; end connections there',
+      'cannot log in to host2: FATAL: sorry, too many clients already; close some connections to the server that has refused the login',
       'connections',
     ],
     [
@@ -80,7 +80,7 @@ describe('a search that finds no primary', () => {
   it.each([
     ['promoting', 'host2 leads, and accepts no writes yet'],
     ['primary', 'host2 leads, and accepts no writes yet'],
-    ['6 2 42 0/1', 'host2 is the primary of term 6 only'],
+    ['6 2 42 0/1', 'host2 is the primary of the outdated term 6'],
   ])('tells that a member is no confirmed primary yet: %s', (answer, sentence) => {
     says('host2', answer);
     expect(search()).toBe('');

@@ -122,7 +122,7 @@ describe('pgraft-node reinit', () => {
       () => {
         node.remove(data);
       },
-      /is copied by itself/,
+      /no reinit is needed/,
     ],
   ])('is refused where %s', (_, given, why) => {
     given();

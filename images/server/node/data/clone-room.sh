@@ -10,13 +10,13 @@ expect_room_in_place() {
   lack="$(lack_of_room "$1" "$2" "$own")" || exit 1
   [[ -n "$lack" ]] || return 0
   ((own > 0)) || fail "$lack; the copy begins as soon as it fits"
-  fail "$lack; the copy begins as soon as it fits in place of the old data, which counts as free"
+  fail "$lack; the copy begins as soon as it fits in place of the old data"
 }
 
 # expect_dispensable <LSN up to which this server may have confirmed>: fails the step while the old data has to stay.
 expect_dispensable() {
   if [[ -e "$in_place_file" ]]; then
-    note "reinit --in-place allows that the primary holds the only copy"
+    note "the old data is removed first, as reinit --in-place allows; the primary may hold the only copy until the clone ends"
   elif ! has_other_copy "$1"; then
     : >"$only_copy_file"
     fail "$(only_copy_advice)"
@@ -38,8 +38,9 @@ has_other_copy() {
 
 only_copy_advice() {
   printf '%s' "no room for a copy of the data of $primary_host:$primary_port beside the old data, and no other standby is known \
-to have all that this one confirmed: bring one back, or make room on this disk; otherwise \
-npm run reinit -- ${PGRAFT_NAME:-$HOSTNAME} --in-place removes the old data first, and the primary holds the only copy until the clone ends"
+to have all the commits that this server has confirmed: bring another standby back, or make room on this server's disk; \
+if you can do neither, npm run reinit -- ${PGRAFT_NAME:-$HOSTNAME} --in-place removes the old data first, \
+and the primary holds the only copy until the clone ends"
 }
 
 measured_free=''  # free_bytes at the last measurement

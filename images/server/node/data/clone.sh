@@ -99,7 +99,7 @@ expect_room() {
 # lack_of_room <host> <port> [bytes that will be freed]: prints why a copy does not fit, if it does not. If the source
 # does not tell its size, only keep_reserve protects the disk.
 lack_of_room() {
-  local size least
+  local size least free='are free'
   size="$(source_size "$1" "$2" 2>/dev/null)" || size=''
   [[ "$size" =~ ^[0-9]+$ ]] || size=0
   size="$(with_wal "$size")"
@@ -108,8 +108,9 @@ lack_of_room() {
   measure_room
   free_bytes=$((free_bytes + ${3:-0}))
   ((free_bytes < size + reserve_bytes)) || return 0
-  printf 'no room for a copy of the data of %s:%s (it needs %s MB, %s MB must stay free, and %s MB are free): make room on its disk' \
-    "$1" "$2" $((size / megabyte)) $((reserve_bytes / megabyte)) $((free_bytes / megabyte))
+  ((${3:-0} == 0)) || free='would be free without the old data'
+  printf "no room for a copy of the data of %s:%s (it needs %s MB, %s MB must stay free, and %s MB %s): make room on this server's disk" \
+    "$1" "$2" $((size / megabyte)) $((reserve_bytes / megabyte)) $((free_bytes / megabyte)) "$free"
 }
 
 # with_wal <bytes of data>: adds a tenth for the WAL that is written during their copy.

@@ -13,8 +13,8 @@ command_recover() {
   [[ -z "$word" || "$word" == incomplete ]] || fail "'$word' is not the word incomplete; give that, or nothing"
   expect_usable_data
   [[ -n "$word" ]] || ! rejoin_incomplete ||
-    fail "the data here was rewound or cloned, and is not complete yet; recover from another server, or, if none has whole data, \
-say pgraft-node recover $term incomplete"
+    fail "the data here was rewound or cloned, and is not complete yet; recover from another server, or, if none has complete data, \
+run pgraft-node recover $term incomplete"
   expect_no_majority
   ask_loop "$last_resort_file" "recover $term"
 }
@@ -30,7 +30,7 @@ expect_usable_data() {
   reason="$(refusal)"
   [[ -z "$reason" ]] || fail "$reason"
   find_loss
-  [[ "$loss" != clone ]] || fail "$loss_reason: it cannot go on with this data; recover from another server"
+  [[ "$loss" != clone ]] || fail "$loss_reason, so this server cannot form the new Raft group; recover from another server"
   ! rejoin_working || fail "the data here is half rewound or cloned; recover from another server"
 }
 

@@ -23,7 +23,8 @@ watch_full_disk() {
     ((free < usable_bytes)) || keep_ballast
   elif ((++stuck_rounds > 1)); then
     stuck_rounds=0
-    note "its disk is full, and it does not stream: PostgreSQL is stopped, so that the room can be taken back"
+    note "this server's disk is full, and the server does not stream from the primary: PostgreSQL is stopped, so that \
+removing its temporary files, or else a clone, can free space"
     : >"$out_of_room_file"
     signal_postmaster QUIT
   fi
@@ -75,8 +76,8 @@ take_room_back() {
 
 # await_clone_or_room: one round of the main loop. The server votes meanwhile.
 await_clone_or_room() {
-  set_phase starting "its disk is full; it is cloned as soon as the primary's data fits and another standby has all \
-commits, or started again if you make room on its disk"
+  set_phase starting "its disk is full; PostgreSQL starts again if you make room on its disk; otherwise the server replaces \
+its data with a clone, as soon as the primary's data fits on that disk and another standby has all commits"
   if (is_left_behind && would_clone_fit); then
     note "its disk is full, and the primary's data fits in place of its own: it asks for a clone"
     rm -f "$clones_file" # the earlier clones have not failed (R30)

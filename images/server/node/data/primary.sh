@@ -38,7 +38,7 @@ find_primary() {
       : >"$search_file"
       return
     fi
-    obstacles+="standby $primary_host is the primary of term $primary_term only"$'\n'
+    obstacles+="standby $primary_host is the primary of the outdated term $primary_term"$'\n'
   fi
   printf '%s' "$obstacles" >"$search_file"
   return 1
@@ -119,7 +119,7 @@ search_sentence() {
   printf '%s' "${sentences//$'\n'/, }"
   case "$(search_obstacle)" in
     password | permission) printf '; npm start gives the role pgraft_replication its password and its rights again' ;;
-    connections) printf '; end connections there' ;;
+    connections) printf '; close some connections to the server that has refused the login' ;;
   esac
 }
 

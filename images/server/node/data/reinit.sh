@@ -6,7 +6,7 @@
 
 # reinit_data: called by the main loop. A bootstrap request takes precedence.
 reinit_data() {
-  note "takes the primary's data, once there is one: $loss_reason"
+  note "this server takes the primary's data as a new copy, as soon as a primary answers: $loss_reason"
   show_search
   while ((!stopping)) && [[ "$loss" == clone && ! -s "$last_resort_file" ]] && ! has_version_changed; do
     run_step reinit_step
@@ -105,7 +105,7 @@ expect_own_cluster() {
   own="$(own_system_identifier)"
   [[ -z "$own" || "$primary_system" == "$own" ]] ||
     refuse "the data here had system identifier $own, the primary at $primary_host:$primary_port has $primary_system: \
-they are of different clusters; nothing was changed: give this server the volume of its own cluster"
+they are of different clusters; nothing was changed: give this server a volume of the primary's cluster"
 }
 
 # begin_reinit: from here on the old data is never started, and the old Raft state never votes.
@@ -126,7 +126,7 @@ finish_reinit() {
   install_data "$new_data_dir" "$major"
   finish_adoption
   remove_retired_data_later
-  note "the data is a new copy, and waits to be added to the cluster"
+  note "the data is a new copy of the primary's, and this server now waits to be added to the cluster"
 }
 
 # command_reinit [in-place]: asks the main loop for a reinit, unless that would do more harm than the damaged data.
@@ -135,9 +135,9 @@ command_reinit() {
   [[ -z "$word" || "$word" == in-place ]] || fail "'$word' is not the word in-place; give that, or nothing"
   has_intact_secrets || fail "this node has no secrets, or damaged ones; run npm start, which sends them again"
   ! is_superseded || fail "$superseded_advice"
-  has_data || fail "there is no data in $data_dir: it is copied by itself, once a primary answers"
+  has_data || fail "there is no data in $data_dir, so no reinit is needed: the server copies the primary's data once a primary answers"
   foreign="$(foreign_data)" || fail "the system identifier of the data cannot be checked; nothing was changed: look at the volume's disk"
-  [[ -z "$foreign" ]] || fail "the data in $data_dir is of another cluster (system identifier $foreign); put the own data back, or move it away"
+  [[ -z "$foreign" ]] || fail "the data in $data_dir is of another cluster (system identifier $foreign); $foreign_data_remedy"
   expect_no_primary_here
   expect_primary
   if [[ -n "$word" ]] && awaits_permission; then
@@ -159,7 +159,7 @@ awaits_permission() {
 allow_in_place() {
   local lack
   lack="$(lack_of_room "$primary_host" "$primary_port" "$(size_of "$data_dir")")" || exit 1
-  [[ -z "$lack" ]] || fail "$lack; the old data counts as free, and nothing was changed"
+  [[ -z "$lack" ]] || fail "$lack; nothing was changed"
   : >"$in_place_file"
   if ! awaits_permission && ! rejoin_working; then # the start that would have removed the file may be over
     rm -f "$in_place_file"
@@ -173,7 +173,7 @@ expect_room_for_reinit() {
   lack="$(lack_of_room "$primary_host" "$primary_port")" || exit 1
   [[ -n "$lack" ]] || return 0
   lack="$(lack_of_room "$primary_host" "$primary_port" "$(size_of "$data_dir")")" || exit 1
-  [[ -z "$lack" ]] || fail "$lack; the old data counts as free, and nothing was changed"
+  [[ -z "$lack" ]] || fail "$lack; nothing was changed"
   [[ -n "$1" ]] || has_other_copy "$primary_flush" || fail "$(only_copy_advice); nothing was changed"
 }
 
@@ -202,6 +202,6 @@ expect_majority_of_others() {
     fail "$primary_host:$primary_port does not say who votes; nothing was changed: try again"
   others="${BASH_REMATCH[1]}" voters="${BASH_REMATCH[2]}"
   ((others > voters / 2)) ||
-    fail "without this server $others of $voters voters answer, which is no majority: it could not be added again; nothing was changed: \
-bring the others back first, or see npm run recover"
+    fail "without this server $others of $voters voters answer, which is no majority: they could not add this server again after \
+the reinit; nothing was changed: bring the others back first, or see npm run recover"
 }

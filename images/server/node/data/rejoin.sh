@@ -84,7 +84,7 @@ aim_at_primary() {
   own="$(own_system_identifier)"
   [[ "$primary_system" == "$own" ]] ||
     refuse "the data here has system identifier ${own:-unknown}, the primary at $primary_host:$primary_port has $primary_system: \
-they are of different clusters; nothing was changed: give this server the volume of its own cluster"
+they are of different clusters; nothing was changed: give this server a volume of the primary's cluster"
   until="$primary_flush"
   if ((primary_term == rejoin[term] && $(lsn_number "${rejoin[until]}") > $(lsn_number "$until"))); then
     until="${rejoin[until]}"
@@ -95,7 +95,8 @@ they are of different clusters; nothing was changed: give this server the volume
 
 # cancel_rewind: the data diverged from one particular primary. It may fit the history of a newer one as it is.
 cancel_rewind() {
-  note "the primary of term ${rejoin[term]} was followed by one of term $primary_term: PostgreSQL is started to compare with that one"
+  note "the rewind is cancelled, because term ${rejoin[term]} has ended: PostgreSQL is started to compare this server's \
+data with that of the primary of term $primary_term"
   drop_rejoin_request
 }
 
@@ -114,7 +115,7 @@ await_primary() {
       fi
       ((now < until)) || return 1
     else
-      set_phase rejoining "the data is not whole and must not be started: waits for the confirmed primary of term ${rejoin[term]} or newer" searching
+      set_phase rejoining "the data is half rewound or cloned, and must not be started: waits for the confirmed primary of term ${rejoin[term]} or newer" searching
     fi
     pause_for 200
   done

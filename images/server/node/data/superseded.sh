@@ -5,8 +5,9 @@
 # without Raft: it admits no application, and administrators can read the data.
 
 readonly superseded_advice="the cluster was recovered without this server, which serves no application any more and keeps \
-its data, because that may have writes that the recovery gave up; psql or pg_dump in its container reads them; \
-pgraft-node forget there gives them up, and npm run recover then adds the server again"
+its data, because that data may have writes that the recovered cluster lacks; to save those writes, use psql or pg_dump in \
+this server's container; to discard them and add the server again, run pgraft-node forget in that container, and then \
+npm run recover -- <the primary>"
 
 is_superseded() {
   [[ -e "$superseded_file" ]]
@@ -16,8 +17,9 @@ is_superseded() {
 keep_superseded_data() {
   find_loss
   if [[ "$loss" == clone ]] || rejoin_pending; then
-    wait_refused "the cluster was recovered without this server, whose data was to be replaced and is not started; \
-it is kept as it is; pgraft-node forget in its container gives it up, and npm run recover then adds the server again"
+    wait_refused "the cluster was recovered without this server, whose data was about to be rewound or replaced; \
+PostgreSQL is not started, and the data is kept as it is; to discard that data and add the server again, run \
+pgraft-node forget in this server's container, and then npm run recover -- <the primary>"
   else
     note "$superseded_advice"
     run_postgresql

@@ -79,5 +79,5 @@ run_step() {
 step_failure() {
   local reason
   reason="$(read_line "$failure_file")"
-  printf '%s' "${reason:-it ended with status $child_status and no message; see the log}"
+  printf '%s' "${reason:-the last attempt ended with status $child_status and no message; see the log}"
 }

@@ -174,7 +174,7 @@ judge_archive() {
   local archives sound=1 works=1 kept=1 recent=1 stop=0 has_error=false
   if ! archives="$(record_query "$archiving_works" 2>/dev/null)" ||
     { has_store && ! sound="$(record_query "$archive_is_sound" 2>/dev/null)"; }; then
-    faults+=('the primary has not answered the questions about its archive')
+    faults+=('a query that checks the backup archive has failed on the primary')
     return
   fi
   if has_store; then
@@ -186,9 +186,9 @@ judge_archive() {
     judge PgraftArchivingLate cluster 0 'backup is declared, but the primary archives nothing'
     return
   fi
-  judge PgraftArchivingLate cluster "$archives" 'WAL waits for the archive'
+  judge PgraftArchivingLate cluster "$archives" 'the primary is late in archiving its WAL'
   judge PgraftBackupFailed cluster "$works" 'the last backup has failed, or the store cannot be read'
-  judge PgraftBackupDamaged cluster "$sound" 'the newest commits cannot be restored'
+  judge PgraftBackupDamaged cluster "$sound" 'the newest commits cannot be restored from the backups'
   judge PgraftRecoveryFilesAtRisk cluster "$kept" 'the backup store may lack a file that a recovery needs'
   judge PgraftBackupMissing cluster "$recent" "no backup of the last $oldest_backup_hours hours is known"
 }

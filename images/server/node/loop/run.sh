@@ -66,7 +66,7 @@ lock_volume() {
   local until=$((now + 30000))
   exec {volume_lock}<"$volume_dir"
   until flock -n "$volume_lock"; do
-    set_phase starting "another container uses this volume; waits 30 s for its end"
+    set_phase starting "another container uses this volume; waits up to 30 s for that container to stop"
     clock
     ((now < until)) || fail "another container still uses this volume after 30 s; stop it first"
     ((!stopping)) || exit 0
@@ -186,7 +186,7 @@ run_postgresql() {
   clock
   lived=$((now - started))
   if rejoin_pending; then
-    last_end="PostgreSQL was stopped (status $child_status): its data has to be made to fit the primary's first"
+    last_end="PostgreSQL was stopped (status $child_status): this server's data needs a rewind or a clone before it can follow the primary"
     last_reason=''
     set_phase rejoining "$last_end"
     note "$last_end"
@@ -226,11 +226,11 @@ describe_end() {
     clock
   done
   if (($(memory_kills) > memory_kills_before)); then
-    complaint+="${complaint:+; }out of memory: raise the setting memory, or find the statement in the lines before"
+    complaint+="${complaint:+; }out of memory: raise the setting memory, or look in the log for the statement that ran at the time"
   fi
   printf 'PostgreSQL ended with status %s after %s ms%s; it is started again as a standby' \
     "$child_status" "$1" "${complaint:+ ($complaint)}"
   if ((failures >= hopeless_failures)); then
-    printf '; if that does not end, %s' "$(reinit_remedy)"
+    printf '; if PostgreSQL keeps failing, %s' "$(reinit_remedy)"
   fi
 }

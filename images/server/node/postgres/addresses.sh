@@ -25,7 +25,8 @@ is_port() {
 # like damage. Shows the reason in `state`, pauses and returns false instead.
 await_address() {
   local address="${PGRAFT_POSTGRES_ADDRESS:-*}"
-  local reason="this machine does not have the address $address; waits for it: if it has changed for good, replace the machine in hosts"
+  local reason="this machine does not have the address $address; the server waits for that address; \
+if the machine's address has changed for good, replace the machine in the setting hosts"
   if [[ "$address" == '*' ]] || ! lacks_address "$address"; then
     return 0
   fi

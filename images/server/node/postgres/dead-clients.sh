@@ -25,7 +25,7 @@ end_dead_clients() {
        AND upper(encode(substr(inet_send(client_addr), 5), 'hex') || ':' || lpad(to_hex(client_port), 4, '0'))
            = ANY (string_to_array('$clients', ' '))
        AND (SELECT reset_val = '$keepalive_idle' FROM pg_settings WHERE name = 'tcp_keepalives_idle')")"
-  [[ -z "$ended" ]] || note "the client acknowledges nothing, so its session is ended: $ended"
+  [[ -z "$ended" ]] || note "these sessions are ended, because their clients no longer acknowledge TCP packets: $ended"
 }
 
 # dead_clients: reads /proc/net/tcp of a little-endian machine. Prints <address>:<port> of each, in hexadecimal network order.

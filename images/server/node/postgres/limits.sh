@@ -43,7 +43,7 @@ take_lower_request() {
   if [[ -e "$lower_file" ]]; then
     lowering=1
     durable_remove "$lower_file"
-    note "takes lowered settings: no queries in recovery, until it is promoted"
+    note "PostgreSQL starts with lowered limits such as max_connections, and so accepts no queries until this server is promoted"
   fi
 }
 

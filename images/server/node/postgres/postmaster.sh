@@ -57,7 +57,7 @@ request_stop() {
 # once its sessions are notified.
 step_down() {
   query_before_stop "$stop_checkpoint_ms" CHECKPOINT || # recovery begins here at the next start
-    note "no checkpoint before the stop: the way back may take longer"
+    note "the checkpoint before the stop has failed or timed out, so the next start may have more WAL to replay"
   prepare_last_wal
   if query_before_stop "$transfer_ms" "$transfer_query"; then
     stop_signal=QUIT

@@ -154,6 +154,6 @@ update_wal_limits() {
   [[ "$limits" != "$(<"$sized_wal_file")" ]] || return 0
   # not atomic_write: a start may be writing the same file
   printf '%s\n' "$limits" >"$sized_wal_file.next" && mv -fT "$sized_wal_file.next" "$sized_wal_file" || return 1
-  note "its share of the disk has room for $room MB of WAL, and pg_wal has $used MB: the default WAL limits follow"
+  note "this server's share of the disk has room for $room MB of WAL, and pg_wal has $used MB: the default WAL limits are adjusted"
   signal_postmaster HUP
 }

@@ -11,9 +11,9 @@ await_writable() {
     last_unwritable=''
     return
   fi
-  set_phase starting "$reason; PostgreSQL is started as soon as it can be"
+  set_phase starting "$reason; PostgreSQL is started as soon as that directory can be written"
   if [[ "$reason" != "$last_unwritable" ]]; then
-    note "$reason; waits until it can be"
+    note "$reason; PostgreSQL is started as soon as that directory can be written"
     [[ "$reason" != *'make room on its disk' ]] || remove_temporary_files # they may be what fills it
     last_unwritable="$reason"
   fi

@@ -52,6 +52,9 @@ refusal() {
     printf 'the data in %s cannot be checked, see the log; it was not touched: repair its disk or its permissions, then restart the container' "$data_dir"
 }
 
+readonly foreign_data_remedy="replace it with this server's original data, or move it away so that the server copies the \
+primary's data; then restart the container"
+
 # find_refusal: runs without `set -e`. find_loss would take what cannot be read for lost.
 find_refusal() {
   local version foreign file
@@ -67,16 +70,16 @@ find_refusal() {
   foreign="$(foreign_data)" || return
   version="$(read_line "$data_dir/PG_VERSION")"
   if [[ -n "$foreign" ]]; then
-    printf 'the data in %s is of another cluster (system identifier %s, not %s); it was not touched: put the own data back, or move it away' \
-      "$data_dir" "$foreign" "$(read_line "$system_identifier_file")"
+    printf 'the data in %s is of another cluster (system identifier %s, not %s); it was not touched: %s' \
+      "$data_dir" "$foreign" "$(read_line "$system_identifier_file")" "$foreign_data_remedy"
   elif is_own_data; then
     reinit_requested || refusal_of_damaged
   elif [[ -z "$version" ]]; then
-    printf '%s holds files that are no PostgreSQL data directory; they were not touched: move them away' "$data_dir"
+    printf '%s holds files that are no PostgreSQL data directory; they were not touched: move them away, then restart the container' "$data_dir"
   elif [[ "$version" != "$major" ]]; then
     foreign_version
   elif [[ ! -s "$data_incarnation_file" && ! -s "$system_identifier_file" ]]; then
-    printf 'the data in %s was not made by this cluster (no pgraft.incarnation); it was not touched: move it away' "$data_dir"
+    printf 'the data in %s was not made by this cluster (no pgraft.incarnation); it was not touched: move it away, then restart the container' "$data_dir"
   fi
 }
 

@@ -77,7 +77,7 @@ lost_log() {
     printf 'the Raft log is lost (nothing of it in %s, though this server is a member)' "$raft_dir/raft"
   elif [[ ! -e "$formed_file" && ! -e "$removed_file" && -f "$consumed_token_file" ]] &&
     [[ -e "$raft_dir/raft/metadata1" || -e "$raft_dir/raft/metadata2" ]]; then
-    printf 'its Raft state is lost: its owner is unknown (no %s)' "$formed_file"
+    printf 'its Raft state is lost: nothing shows which server the Raft log belongs to (no %s)' "$formed_file"
   fi
 }
 
@@ -85,7 +85,7 @@ lost_log() {
 # added. Incomplete data stays marked as such: it is never promoted, and the last resort prefers complete data (R3).
 renew_state() {
   local why="$1" id
-  note "takes a new incarnation and waits to be added: $why"
+  note "this server resets its Raft state without deleting its data, and has no vote until it is a member again: $why"
   make_private_directory "$raft_dir"
   id="$(new_incarnation)"
   durable_write "$next_incarnation_file" "$id"$'\n'

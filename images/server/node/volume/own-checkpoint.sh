@@ -42,7 +42,7 @@ has_own_checkpoint() {
 is_own_checkpoint() {
   local last
   if ! last="$(own_checkpoint_on "$1")" || (($(lsn_number "$2") > $(lsn_number "$last"))); then
-    note "this data has not finished the last common checkpoint, at $2 on timeline $1, as a primary"
+    note "this data has not finished the last common checkpoint, at $2 on timeline $1, as a primary, so the rewind may have kept abandoned commits"
     return 1
   fi
 }

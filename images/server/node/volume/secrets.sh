@@ -61,7 +61,7 @@ check_secrets() {
       continue
     fi
     if [[ -n "$present" && -n "${wanted[$key]:-}" ]] && ! holds_secret "$key" "${wanted[$key]}"; then
-      other="another '$key' is in use here, so this volume belongs to another cluster; use the first one, or remove the volume if its data may go"
+      other="another '$key' is in use here, so this volume belongs to another cluster; give the value that the volume has, or remove the volume if you no longer need its data"
       case "$key" in
         application_password) fail_as other-app-password "$other" ;;
         superuser_password) fail_as other-superuser-password "$other" ;;

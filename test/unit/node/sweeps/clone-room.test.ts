@@ -55,7 +55,7 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
     node.program('du', 'echo 0');
     node.write('free', '1611');
     expect(node.run({ until: 'no room' }).stdout).toContain(
-      'host2:5432 (it needs 1100 MB, 512 MB must stay free, and 1611 MB are free): make room on its disk',
+      "host2:5432 (it needs 1100 MB, 512 MB must stay free, and 1611 MB are free): make room on this server's disk",
     );
     expect(node.ran).toEqual([]);
     expect(node.has(`${data}/pgraft.incarnation`)).toBe(hadData);
@@ -88,7 +88,7 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
 
     it('removes the old data once the copy fits in its place, and no sooner', () => {
       node.write('free', '711');
-      expect(node.run({ until: 'no room' }).stdout).toContain('and 1611 MB are free');
+      expect(node.run({ until: 'no room' }).stdout).toContain('and 1611 MB would be free without the old data');
       expect(hasOldData()).toBe(true);
       node.write('free', '712');
       succeeds(node.run());
@@ -149,7 +149,7 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
     it.each([
       ['another word', ['now'], '712', /'now' is not the word in-place/],
       ['no word', [], '712', /no other standby .* --in-place .* nothing was changed/],
-      ['too little room all the same', ['in-place'], '711', /old data counts as free, and nothing was changed/],
+      ['too little room all the same', ['in-place'], '711', /free without the old data.*; nothing was changed/],
     ])('is not given up by a reinit with %s', (_, words, free, why) => {
       node.write('free', free);
       node.write('other.copy', 'f\n');
