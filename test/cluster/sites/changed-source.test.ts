@@ -62,7 +62,7 @@ it('an undo that takes archived WAL back does not claim that the standby cluster
   await archiveWithout(primary);
   expect(await undo('longer')).toContain('must be restored again');
   await sites.archive('east');
-  await sites.awaitStatus('west', 'it must be restored again');
+  await sites.awaitStatus('west', 'must be restored again');
   // from the backup before the undo, so the archive has no gap
   await sites.must('west', 'follow');
   await sites.awaitAnswer('west', allNotes, await sites.sql('east', allNotes));

@@ -45,7 +45,7 @@ describe("a standby cluster's server", () => {
     [2, '0/500200'],
   ])('does not start from timeline %i at %s, which a failover has abandoned', (timeline, lsn) => {
     fit(timeline, lsn);
-    expect(node.read(fault)).toMatch(/has abandoned; it must be restored again/);
+    expect(node.read(fault)).toMatch(/has abandoned; this server must be restored again/);
   });
 
   it('does not start after pg_promote()', () => {

@@ -28,6 +28,6 @@ it('a server that joins a promoted group takes a seed of a megabyte', () => {
 
 it.each([0, 400])('a seed that is cut after %i characters is refused', (length) => {
   const { status, stderr } = join(seed.slice(0, length));
-  expect([status, stderr]).toEqual([1, expect.stringContaining('the seed is not whole')]);
+  expect([status, stderr]).toEqual([1, expect.stringContaining('have arrived incomplete or damaged')]);
   expect(node.has(`${promotion}/join`)).toBe(false);
 });

@@ -30,8 +30,8 @@ it.each([
 });
 
 it.each([
-  [60, 'differ by 60 minutes; set the wrong one'],
-  [-60, 'differ by 60 minutes; set the wrong one'],
+  [60, 'differ by 60 minutes; correct the clock that is wrong'],
+  [-60, 'differ by 60 minutes; correct the clock that is wrong'],
   [5, 'correct PGRAFT_S3_KEY'],
 ])("a refused HEAD from a store whose clock is %i minutes ahead gives '%s'", (minutes, advice) => {
   const date = new Date(Date.now() + minutes * 60_000).toUTCString();

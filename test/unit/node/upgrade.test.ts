@@ -50,7 +50,7 @@ describe('a server that is ready', () => {
 
   it('waits for a decision, and takes no new session', () => {
     succeeds(upgrade('abandon'));
-    expect(upgrade('session').stderr).toContain('an earlier upgrade is not decided');
+    expect(upgrade('session').stderr).toContain('an earlier upgrade is neither finished nor undone');
     expect(node.has(`${prepared}/ready`)).toBe(true);
     succeeds(upgrade('undo'));
     expectUndone();
@@ -115,12 +115,12 @@ describe('the catalog', () => {
     ['has another checksum', `perl -0777 -pe 'substr($_, -8, 1) ^= "x"'`],
   ])('makes no standby ready if it %s', (_, filter) => {
     expect(pass(filter).stderr).toContain('gzip: ');
-    expect(inNewImage('upgrade_link').stderr).toContain('the catalog has not arrived whole');
+    expect(inNewImage('upgrade_link').stderr).toContain('catalog has not arrived completely');
     expect(node.has(`${prepared}/ready`)).toBe(false);
   });
 
   it('is neither sent nor taken without a session', () => {
-    for (const word of ['send', 'receive']) expect(upgrade(word).stderr).toContain('no deploy attends');
+    for (const word of ['send', 'receive']) expect(upgrade(word).stderr).toContain('no deploy is upgrading');
   });
 
   it('is given up with the session', () => {

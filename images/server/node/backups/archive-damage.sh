@@ -70,6 +70,6 @@ lsn_text() {
 record_damage() {
   local archive
   archive="$(sed -n 's|^repo1-path=.*/||p' "$cluster_dir/backup.d/store.conf")"
-  printf 'pgraft-archive: WAL segment %s is damaged on this server; later moments can be restored after the next backup\n' "$1" >&2
+  printf 'pgraft-archive: WAL segment %s is damaged on this server; no restore can reach a time between the damaged record and the end of the next backup\n' "$1" >&2
   ask "SET synchronous_commit = local; INSERT INTO pgraft_damaged_wal VALUES ('${archive//\'/\'\'}', '$1') ON CONFLICT DO NOTHING"
 }

@@ -46,7 +46,7 @@ record_query() {
 }
 
 create_records() {
-  local_query "$create_records; $record_architecture" >/dev/null || fail "the primary does not take the tables about the archive; see the log"
+  local_query "$create_records; $record_architecture" >/dev/null || fail "the tables that keep track of the archive could not be created on the primary; see the log"
 }
 
 # was_given_as_new: false for an archive that an image without these tables has begun. Its past is unknown.

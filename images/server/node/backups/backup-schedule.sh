@@ -112,7 +112,7 @@ verify_if_due() {
 verify_on_schedule() {
   local problem
   if problem="$(verify_archive due 2>&1)"; then
-    note "the archive is verified; npm run status has the result"
+    note "the verification of the archive has ended; npm run status tells whether it has found damage"
   else
     problem="$(unverified_sentence "$problem")"
     note "$problem"

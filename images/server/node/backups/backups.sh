@@ -95,7 +95,7 @@ command_try_backups() {
         pgbackrest --config-include-path="$restore_dir/store" repo-rm "$probe"
     } 2>&1 </dev/null
   )" || fail "the backup store cannot be used: $(store_problem "$output")"
-  [[ "$output" == *"$probe"* ]] || fail "the backup store has not kept what it was given"
+  [[ "$output" == *"$probe"* ]] || fail "a test file was written to the backup store, but the store did not list that file afterwards; check the store"
 }
 
 is_primary() {
@@ -144,13 +144,13 @@ store_command() {
 store_problem() {
   local output problem
   if [[ "$1" == *'unable to acquire lock'* ]]; then
-    printf 'another one is being made; wait until it is'
+    printf 'another one is being made; wait until the running backup has ended'
     return
   fi
   ! s3_problem "$1" || return 0
   if [[ "$1" == *CryptoError* || "$1" == *'unable to load info file'*FormatError* ]]; then
     printf 'the archive cannot be decrypted; put back the backups.json that has its key'
-    [[ ! "$1" =~ (archive|backup)\.info ]] || printf '. If this one has it, %s and its copy are damaged' "${BASH_REMATCH[0]}"
+    [[ ! "$1" =~ (archive|backup)\.info ]] || printf '. If your backups.json already has the right key, %s and its copy are damaged' "${BASH_REMATCH[0]}"
     return
   fi
   output="$(grep -v ' INFO: ' <<<"$1" || true)"

@@ -110,7 +110,7 @@ command_keep_passwords() {
 # set_new_passwords: gives the restored data the passwords of the new cluster. A retry after a power cut uses the same
 # files, so they are changed with fsync.
 set_new_passwords() {
-  single_user postgres -c fsync=on < <(new_passwords) || fail "the restored data does not take the new passwords; see the log"
+  single_user postgres -c fsync=on < <(new_passwords) || fail "the new passwords could not be set in the restored data; see the log"
 }
 
 # The replication password is always new, so that no server of the former cluster can stream from this one.

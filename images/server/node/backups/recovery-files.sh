@@ -16,7 +16,7 @@ command_keep_recovery_files() {
 }
 
 expect_recovery_files() {
-  [[ ! -s "$recovery_problem_file" ]] || fail "a recovery may lack files: $(read_line "$recovery_problem_file")"
+  [[ ! -s "$recovery_problem_file" ]] || fail "the backup store might lack files that are needed to recover a lost cluster: $(read_line "$recovery_problem_file")"
 }
 
 # keep_recovery_files: on the primary, after refresh_archive has found the archive. It never fails, and leaves what is
@@ -46,7 +46,7 @@ keep_each_kind() {
   if [[ -z "$problems" || "$archive" != "$(archive_name)" ]]; then
     rm -f "$recovery_problem_file"
   elif [[ "$problems" != "$(read_line "$recovery_problem_file")" ]]; then
-    note "a recovery may lack files: $problems"
+    note "the backup store might lack files that are needed to recover a lost cluster: $problems"
     atomic_write "$recovery_problem_file" "$problems"
   fi
 }
@@ -77,7 +77,7 @@ keep_files_beside() {
   done <<<"$files"
   for name in $written; do
     ! grep -qE "^${archive}[.]([0-9a-f]+[.])?$name " <<<"$listing" || continue
-    [[ "$name" == age ]] && text='the sealed key' || text='the description'
+    [[ "$name" == age ]] && text='the sealed key' || text='the description (the .json file)'
     fail "the backup store has lost $text of archive $archive, and this server has no copy; npm start, or a deploy, puts it back"
   done
 }
@@ -90,7 +90,7 @@ record_of() {
 # unwritten <name> <its time in the store, if it is there>
 unwritten() {
   if [[ -n "$2" ]]; then
-    printf '%s cannot be written again' "$1"
+    printf '%s is in the backup store, but could not be rewritten to protect it from a rule that deletes old files' "$1"
   else
     printf '%s is missing from the backup store, and cannot be put back' "$1"
   fi
@@ -139,7 +139,8 @@ keep_histories() {
   own="$(read_line "$archiving_file")"
   read -r _ oldest _ < <(tail -n 1 "$work/backups") || return 0
   [[ -n "$own" && "$own" != 00000001 ]] || return 0
-  [[ -s "$data_dir/pg_wal/$own.history" ]] || fail "this server has lost its own file $own.history; switch over"
+  [[ -s "$data_dir/pg_wal/$own.history" ]] ||
+    fail "the primary has lost its own file pg_wal/$own.history, so it cannot put history files back into the store; make another server the primary with npm run switchover"
   path="archive/pgraft/$(archive_id <"$backups_file")"
   listing="$(pgbackrest --log-level-stderr=warn repo-ls --output=json --filter='[.]history$' "$path" 2>"$work/error" </dev/null | entry_times 2>/dev/null)" ||
     fail "the history files cannot be listed: $(store_problem "$(cat "$work/error")")"

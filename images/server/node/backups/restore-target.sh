@@ -14,7 +14,7 @@ recover_target() {
   id="$(archive_id <<<"$info")"
   if [[ -n "$id" ]]; then
     [[ "${id%-*}" == "$major" ]] ||
-      fail "the archive is of PostgreSQL ${id%-*}, which $major cannot read; restore it with that as postgresVersion"
+      fail "the archive is of PostgreSQL ${id%-*}, which $major cannot read; set postgresVersion to ${id%-*} for this restore"
     archive_path="archive/pgraft/$id"
     known_wal+=$'\n'"$(newest_archived <<<"$info")"
   fi
@@ -126,9 +126,9 @@ end_replay() {
     shortfall="$(find_shortfall)"
     if [[ -n "$shortfall" ]]; then
       [[ -z "$unread" ]] ||
-        fail "$unread; try again when the store serves that file, because an earlier backup stops short: $shortfall"
+        fail "$unread; try again when the store serves that file, because a restore from an earlier backup cannot replay all WAL: $shortfall"
       printf 'shortfall=%s\n' "$shortfall"
-      [[ "$partial" == yes ]] || fail "the restore stops short: $shortfall"
+      [[ "$partial" == yes ]] || fail "the restore has failed, because it could not replay all WAL: $shortfall"
     elif [[ "$to" != latest ]]; then
       printf 'reached=no\n'
     fi

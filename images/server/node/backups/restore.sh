@@ -157,7 +157,7 @@ readonly record_lost_slots="INSERT INTO pgraft_lost_slots SELECT slot_name, data
 # detach_from_origin: the original cluster may still run, and keeps its subscriptions and its archive.
 detach_from_origin() {
   restored_query "$disable_subscriptions; $drop_archive_records; $change_architecture" ||
-    fail "the restored data does not take changes; see the lines before"
+    fail "the SQL that detaches the restored data from the original cluster has failed; see the lines before"
 }
 
 # give_up_slots: prints the logical slots that the data knows, since no backup has them. They are recorded as lost (R35),
@@ -170,7 +170,7 @@ give_up_slots() {
   [[ "$beside" == no ]] || record=''
   restored_query "$record WITH gone AS (DELETE FROM pgraft_known_slots RETURNING *)
     SELECT 'slots=' || coalesce(string_agg(format('%s (%s)', slot_name, database), ', ' ORDER BY slot_name), '') FROM gone" ||
-    fail "the restored data does not take changes; see the lines before"
+    fail "the list of logical slots in the restored data could not be updated; see the lines before"
 }
 
 # check_restored: every table and index is read.
@@ -181,7 +181,7 @@ check_restored() {
 
 shut_down_restored() {
   kill -INT "$postmaster_pid"
-  wait "$postmaster_pid" || fail "PostgreSQL did not stop well: $(restore_error)"
+  wait "$postmaster_pid" || fail "PostgreSQL did not shut down cleanly: $(restore_error)"
 }
 
 stop_restored() {
@@ -189,5 +189,6 @@ stop_restored() {
   rm -f "$new_data_dir"/pgraft.* "$new_data_dir"/*.signal "$new_data_dir/postmaster.opts" "$new_data_dir"/pg_wal/*.history
   # Go back to timeline 1, as after initdb: the new cluster's promotion history is empty.
   pgraft-data first-timeline "$new_data_dir"
-  pg_resetwal --wal-segsize "$(new_segment_size)" --pgdata "$new_data_dir" >/dev/null || fail "the restored data gets no WAL of its own; see the line before"
+  pg_resetwal --wal-segsize "$(new_segment_size)" --pgdata "$new_data_dir" >/dev/null ||
+    fail "pg_resetwal could not start a new WAL for the restored data; see its error in the line before"
 }

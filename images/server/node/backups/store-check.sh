@@ -95,7 +95,7 @@ s3_problem() {
       printf "the store's certificate is not trusted (%s); renew it, or name the PEM file of its CA in backup.s3.certificate" "${BASH_REMATCH[1]:-}"
       ;;
     *'unable to find hostname'*)
-      printf "the store's certificate is for another host; write a name that it has as backup.s3.endpoint"
+      printf "the store's certificate is for another host; set backup.s3.endpoint to a host name that is in the certificate"
       ;;
     *NoSuchBucket*)
       printf 'the store has no such bucket%s; create it, or if it was moved, write its new place in backup.s3' "$path"
@@ -104,7 +104,7 @@ s3_problem() {
       printf 'the bucket is in another region or at another endpoint%s; correct backup.s3.region and backup.s3.endpoint' "$path"
       ;;
     *RequestTimeTooSkewed*)
-      printf "the store's clock and this machine's differ too much (RequestTimeTooSkewed); set the wrong one"
+      printf "the store's clock and this machine's differ too much (RequestTimeTooSkewed); correct the clock that is wrong"
       ;;
     *SecondLevelDomainForbidden*)
       printf "the store wants the bucket in its host name (SecondLevelDomainForbidden); set backup.s3.uriStyle to 'host'"
@@ -112,7 +112,7 @@ s3_problem() {
     *'request failed with 40'[13]*)
       request="$(failed_request "$1")"
       if [[ "$request" == HeadObject* ]] && minutes="$(clock_difference "$1")"; then
-        printf "the store refuses access (%s), and its clock and this machine's differ by %s minutes; set the wrong one" "$request" "$minutes"
+        printf "the store refuses access (%s), and its clock and this machine's differ by %s minutes; correct the clock that is wrong" "$request" "$minutes"
         return
       fi
       printf 'the store refuses access%s; correct PGRAFT_S3_KEY and PGRAFT_S3_SECRET, or give those keys or the role the rights that docs/guide/bucket.md lists' "${request:+ ($request)}"

@@ -46,7 +46,8 @@ archive_demoted() {
     [[ -z "$timeline" ]] || ends+=("$(printf '%08X' "$timeline") $(lsn_number "$lsn")")
   done <"${histories[-1]}"
   clock
-  (($1 >= 16#$target_timeline)) || push_last_wal "$target_timeline.history" $((now + 60000)) || fail "the backup store does not take the history"
+  (($1 >= 16#$target_timeline)) || push_last_wal "$target_timeline.history" $((now + 60000)) ||
+    fail "the history file $target_timeline.history could not be written to the backup store"
   end="$(lsn_number "$3")"
   for ((position = $(lsn_number "$2") / bytes * bytes; position < end; position += bytes)); do
     name_in_history "$position"

@@ -42,7 +42,7 @@ heed_fence() {
   # the server may have got another archive or another part while the store answered
   is_fence "$store_dir" "$text" && ! is_following && ! is_demoted || return 0
   ! grep -qsxF "$id" "$lifted_fences_file" || return 0
-  note "cluster $target has taken over by force, and has fenced this one"
+  note "cluster $target has taken over by force, and has fenced this one; this server stops PostgreSQL, and keeps its data"
   durable_write "$demoted_file" "$target"$'\n'"fence $id"$'\n'
   stop_postgresql
 }
@@ -50,7 +50,7 @@ heed_fence() {
 # heed_fence_at_start: of the container only. A start of PostgreSQL may be part of a failover, and never waits for the store.
 heed_fence_at_start() {
   (heed_fence "$fence_start_seconds") ||
-    note "the backup store has not told whether this cluster is fenced; the server starts, and keeps asking"
+    note "the backup store has not told whether this cluster is fenced, that is, whether another cluster has taken over and told this one to stop; the server starts, and keeps asking the store"
 }
 
 # lift_fence: a copy of that fence, from a slow answer or an old version of the file, stops this server no more.
@@ -70,7 +70,7 @@ run_on_fenced_data() {
   flock -n "$lock" || fail "another program reads this data; wait for its end"
   stop_postgresql
   rejoin_pending || ! has_data || prepare >&2
-  { has_data && ! rejoin_pending; } || fail "this server has no whole data; use another one"
+  { has_data && ! rejoin_pending; } || fail "the data of this server is missing or incomplete; run this command on another server of the cluster"
   set_owned_options
   ! has_in_place_tablespace || owned_options+=(-c allow_in_place_tablespaces=on)
   postgres -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" "${owned_options[@]}" \

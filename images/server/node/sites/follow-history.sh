@@ -3,7 +3,7 @@
 # Keeps a server of a standby cluster on the history of its source's newest timeline (safety.md R45). A failover there may
 # take back WAL that is archived already. Callers have run use_source.
 
-readonly again_advice='it must be restored again: npm run follow'
+readonly again_advice='this server must be restored again from a backup, so run npm run follow'
 
 # store_history: the plan that follow_timelines has made.
 store_history() {
@@ -112,7 +112,7 @@ follow_new_timeline() {
   load_history
   note "its source is on timeline $((16#$target_timeline)) now"
   if has_fetched_abandoned "$former"; then
-    note "a failover of its source has abandoned WAL that was fetched: PostgreSQL stops"
+    note "a failover in the source cluster has abandoned WAL that this server may have fetched; PostgreSQL stops, and starts again unless it has replayed that WAL"
     stop_follower
   fi
   offer_history

@@ -72,7 +72,7 @@ choose_backup() {
   id="$(archive_id <<<"$info")"
   listed="$(list_backups <<<"$info")"
   [[ -z "$id" || "${id%-*}" == "$PG_MAJOR" ]] ||
-    fail "the archive is of PostgreSQL ${id%-*}, which $PG_MAJOR cannot read; set postgresVersion to that"
+    fail "the archive is of PostgreSQL ${id%-*}, which $PG_MAJOR cannot read; set postgresVersion to ${id%-*}"
   [[ -n "$id" && -n "$listed" ]] || fail "the archive of cluster $source has no backup; make one there"
   archive_path="archive/pgraft/$id"
   mapfile -t backups <<<"$listed"

@@ -36,7 +36,8 @@ read_follow_status() {
       problem="${problem:-the archive was last read $((EPOCHSECONDS - listed)) s ago}"
     fi
   fi
-  [[ "$problem" != 'WAL segment '*@('is missing'*|'is damaged') ]] || problem+='; after the next backup of its source, npm run follow -- --again restores it'
+  [[ "$problem" != 'WAL segment '*@('is missing'*|'is damaged') ]] ||
+    problem+='; make a backup in the source cluster, and then run npm run follow -- --again to restore this server from a backup'
   [[ -z "$newer" ]] || problem="its source has begun archive $newer; npm run follow replaces the data here with that of the new archive"
   [[ -n "$newer" ]] || add_source_notes # they would only repeat that
   facts[problem]="$problem"

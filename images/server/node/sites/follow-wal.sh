@@ -53,7 +53,7 @@ watch_follower() {
   recovers="$(try_local_query 'SELECT pg_is_in_recovery()')"
   [[ "$recovers" != f ]] || stop_follower
   is_limit_raised "$limits" && [[ "$(try_local_query 'SELECT pg_is_wal_replay_paused()')" == t ]] || return 0
-  note "its source has raised a limit: PostgreSQL starts again"
+  note "the source cluster has raised a limit such as max_connections, so PostgreSQL restarts with the higher value"
   stop_follower
 }
 
@@ -175,7 +175,7 @@ fetch_segment() {
   if get_segment "$1" "$spool_dir/$1.part"; then
     mv "$spool_dir/$1.part" "$spool_dir/$1"
   else
-    printf 'WAL segment %s %s\n' "$1" "${problem:-is not of this history}" >"$restore_dir/refusal"
+    printf 'WAL segment %s %s\n' "$1" "${problem:-does not belong to the timelines that this server follows}" >"$restore_dir/refusal"
     return 1
   fi
 }

@@ -145,7 +145,7 @@ run_follower() {
     return
   fi
   failures=$((failures + 1))
-  last_end="PostgreSQL ended with status $child_status ($(last_fatal_error)); if that does not end, npm run follow -- --again restores it"
+  last_end="PostgreSQL ended with status $child_status ($(last_fatal_error)); if this keeps happening, run npm run follow -- --again to restore this server from a backup"
   last_reason=crashing
   note "$last_end"
   set_phase starting "$last_end" "$last_reason"

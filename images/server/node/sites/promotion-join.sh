@@ -12,11 +12,13 @@ promotion_join() {
   text="$(cat)"
   [[ "$text" =~ ^[0-9a-f]+$'\n'[[:graph:]]+$'\n'[[:graph:]]+$'\n'(own|later|seed|clone) ]] || fail "the input of promotion join is not whole"
   case "${BASH_REMATCH[1]}" in
-    own) [[ -e "$promotion_dir/seeded" ]] || fail "it has made no seed" ;;
+    own) [[ -e "$promotion_dir/seeded" ]] || fail "this server was to start the new timeline for all servers, but has not done so" ;;
     seed)
-      [[ -e "$promotion_dir/ended" && ! -e "$promotion_dir/global" ]] || fail "its data cannot take a seed"
+      [[ -e "$promotion_dir/ended" && ! -e "$promotion_dir/global" ]] ||
+        fail "this server cannot take the new timeline from another server, because it has not finished its replay, or has started that timeline itself"
       # not by ${text##* }, whose time grows with the square of the seed's length
-      sed -n '4s/^seed //p' <<<"$text" | base64 --decode | gzip --test || fail "the seed is not whole"
+      sed -n '4s/^seed //p' <<<"$text" | base64 --decode | gzip --test ||
+        fail "the pg_control and WAL of the new timeline have arrived incomplete or damaged"
       ;;
   esac
   make_private_directory "$promotion_dir"
@@ -26,7 +28,7 @@ promotion_join() {
   local until=$((now + 600000))
   while is_following; do
     clock
-    ((now < until)) || fail "it has not left the standby cluster in 10 minutes; see the log"
+    ((now < until)) || fail "this server has not finished its last step of the promotion in 10 minutes; see the log"
     tick 0.01
   done
 }
@@ -40,14 +42,14 @@ await_promotion() {
   ((!stopping)) && is_promoting || return 0
   stop_follow_health
   run_step take_promoted_data
-  ((child_status == 0)) || { note "it cannot leave the standby cluster: $(step_failure)" && pause_for 2000; }
+  ((child_status == 0)) || { note "the last step of the promotion has failed on this server, and is tried again: $(step_failure)" && pause_for 2000; }
 }
 
 # take_promoted_data: starts over after a crash.
 take_promoted_data() {
   local key token members how rest lock incarnation
   { read -r key && read -r token && read -r members && read -r how rest; } <"$promotion_dir/join"
-  note "leaves the standby cluster"
+  note "stops following the source cluster, and becomes a member of the promoted cluster"
   lock_data
   leave_own_cluster
   remove_leftovers
@@ -57,7 +59,7 @@ take_promoted_data() {
     durable_write "$data_incarnation_file" "$incarnation"$'\n'
     durable_write "$incarnation_file" "$incarnation"$'\n'
   else
-    remove_data 'the promotion has ended on other data, which this server copies'
+    remove_data 'the cluster was promoted with the data of another server, so this server needs a copy of that data'
   fi
   [[ "$how" == later ]] || durable_write "$token_file" "$token"$'\n'
   [[ "$how" != clone ]] || durable_write "$request_file" "clone $rest"$'\n'

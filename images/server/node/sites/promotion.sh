@@ -62,7 +62,7 @@ promotion_resume() {
 promotion_end() {
   local limit time lsn
   [[ "$1 $2 $3" =~ ^(-|$lsn_pattern)\ (-|[0-9.]+)\ (whole|partial)$ ]] || fail "use: pgraft-node promotion end <LSN|-> <time|-> <whole|partial>"
-  [[ ! -e "$promotion_dir/join" ]] || fail "it is joining a group already"
+  [[ ! -e "$promotion_dir/join" ]] || fail "this server has already begun the last step of the promotion"
   if [[ ! -e "$promotion_dir/ended" ]]; then
     ! { needs_copy || [[ -e "$follow_fault_file" ]]; } || fail "it has no data that could be promoted"
     if ! is_promoting; then
@@ -83,7 +83,8 @@ expect_not_past() {
   local latest
   latest="$(promotion_hold)" || exit
   IFS='|' read -r _ latest _ <<<"$latest"
-  awk -v latest="$latest" -v time="$1" 'BEGIN { exit latest > time }' || fail "it has replayed commits after that time"
+  awk -v latest="$latest" -v time="$1" 'BEGIN { exit latest > time }' ||
+    fail "this server may have replayed commits after the time given with --to, and a replay cannot go back"
 }
 
 # end_recovery <whole|partial>: uses the `limit` and the `time` of promotion_end.
@@ -143,7 +144,7 @@ replay_to_end() {
     if [[ -n "$obstacle" ]] && ((fetched == 0)) && is_starving; then
       [[ "$1" == partial ]] && break
       shut_down_restored
-      fail "the replay stops short: $obstacle"
+      fail "this server cannot replay the rest of the WAL of the source cluster: $obstacle"
     fi
     tick "${obstacle:+1}"
   done
@@ -210,9 +211,9 @@ expect_no_page_changed() {
   checkpoint="$(control_value 'Latest checkpoint location')"
   records="$(LC_ALL=C pg_waldump --path "$data_dir/pg_wal" --timeline $((16#$1)) --start "$2" 2>/dev/null)" || true # it ends with an error
   [[ "$(tail -n 1 <<<"$records")" =~ 'lsn: '($lsn_pattern) && "$(lsn_number "${BASH_REMATCH[1]}")" == "$(lsn_number "$checkpoint")" ]] ||
-    fail "the WAL after the end of its recovery cannot be read"
+    fail "the WAL that this server wrote after its replay cannot be read, so it is not known whether its data is still the same as on the other servers"
   if grep -qvE '^rmgr: (XLOG|Standby) ' <<<"$records" || [[ "$records" == *blkref* ]]; then
-    fail "data was changed after the end of its recovery"
+    fail "this server has changed its data after its replay, so that data may differ from the data of the other servers"
   fi
 }
 
@@ -226,9 +227,9 @@ promotion_seed() {
     [[ -e "$promotion_dir/global/pg_control" ]] || begin_first_timeline
     set_quiet_options
     new_data_dir="$data_dir" single_user postgres "${owned_options[@]}" -c shared_preload_libraries= -c shared_buffers=32MB \
-      < <(promotion_statements "$1") 2>"$restore_dir/log" || fail "the data does not take changes: $(restore_error)"
+      < <(promotion_statements "$1") 2>"$restore_dir/log" || fail "the SQL that detaches the data from the source cluster has failed: $(restore_error)"
     seed="$(tar --create --directory "$promotion_dir" global/pg_control --directory "$data_dir" pg_wal | gzip --fast | base64 --wrap 0)" ||
-      fail_on_disk 'the seed cannot be made'
+      fail_on_disk 'the pg_control and WAL of the new timeline could not be packed for the other servers'
     durable_write "$seed_file" "$seed"
     durable_write "$promotion_dir/seeded" $'yes\n'
   fi
@@ -245,7 +246,8 @@ begin_first_timeline() {
   next="$(segment_at 00000001 $(($(lsn_number "$(control_value 'Latest checkpoint location')") + 2 * bytes)) "$bytes")"
   rm -f "$data_dir"/pg_wal/*.history
   pgraft-data first-timeline "$data_dir"
-  pg_resetwal --next-wal-file "$next" --pgdata "$data_dir" >/dev/null || fail "the data gets no WAL of its own; see the line before"
+  pg_resetwal --next-wal-file "$next" --pgdata "$data_dir" >/dev/null ||
+    fail "pg_resetwal could not start a new WAL for the promoted cluster; see its error in the line before"
   run_once
   make_private_directory "$promotion_dir/global"
   cp "$data_dir/global/pg_control" "$promotion_dir/global/pg_control.new"

@@ -30,7 +30,7 @@ show_life() {
 command_end_archive() {
   has_s3_store || return 0
   beside_archive "$store_dir" "$note_seconds" repo-put "$(archive_name).ended" <<<"$1" &>/dev/null ||
-    note "the store has not taken the note that archive $(archive_name) ends; its standby clusters find out by its silence"
+    note "the note that archive $(archive_name) gets no more WAL could not be written to the backup store; a standby cluster that follows this archive may notice that only after ten minutes without a sign of life"
 }
 
 # read_source_notes: for the fetcher. Keeps `<time of the last sign of life or -> [reason [name]]`. What cannot be read

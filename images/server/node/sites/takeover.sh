@@ -74,7 +74,7 @@ measure_takeover() (
 
 print_takeover_status() {
   local logins
-  logins="$(lacking_logins)" || fail "PostgreSQL does not tell its roles"
+  logins="$(lacking_logins)" || fail "the query for the roles that need a client certificate has failed"
   lacking_limits | sed 's/^/limit=/'
   [[ -z "$logins" ]] || printf 'login=%s\n' "${logins//$'\n'/$'\n'login=}"
   [[ ! -e "$takeover_dir/backups" ]] || printf 'backups=%s\n' "$(read_line "$takeover_dir/backups")"
@@ -134,6 +134,6 @@ try_own_store() {
   case "$status" in
     0) echo yes ;;
     124) echo 'the backup store has not answered within 30 s' ;;
-    *) tail -n 1 <<<"${output:-its trial has ended with status $status}" | sed 's/^pgraft-node: //' ;;
+    *) tail -n 1 <<<"${output:-the test of the backup store has ended with status $status}" | sed 's/^pgraft-node: //' ;;
   esac
 }

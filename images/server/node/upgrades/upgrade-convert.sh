@@ -100,7 +100,7 @@ upgrade_sync() {
 }
 
 upgrade_link() {
-  [[ -e "$upgrade_work_dir/received" ]] || fail "the catalog has not arrived whole"
+  [[ -e "$upgrade_work_dir/received" ]] || fail "the upgraded system catalog has not arrived completely from the primary"
   link_relations "$upgraded_dir"
   durable_write "$upgrade_ready_file" $'ready\n'
 }

@@ -11,7 +11,8 @@ run_upgrade_session() {
   local -a words
   ((major < PG_MAJOR)) || fail "this server runs PostgreSQL $major, the newest of its image"
   await_upgrade_lock
-  [[ ! -e "$upgrade_ready_file" ]] || fail "an earlier upgrade is not decided; deploy again"
+  [[ ! -e "$upgrade_ready_file" ]] ||
+    fail "an earlier upgrade is neither finished nor undone on this server; deploy again, which finishes or undoes that upgrade"
   ! is_upgrade_committed || fail "this server is upgraded already"
   undo_upgrade
   trap '' PIPE # the deploy may be gone
@@ -33,7 +34,7 @@ run_upgrade_session() {
 # join_session: the end of the session then ends this process and its children (end_upgrade_processes).
 join_session() {
   local open
-  [[ -d "$upgrade_work_dir" ]] || fail "no deploy attends an upgrade of this server"
+  [[ -d "$upgrade_work_dir" ]] || fail "no deploy is upgrading this server"
   exec {open}<"$upgrade_work_dir"
   flock --shared "$open"
 }

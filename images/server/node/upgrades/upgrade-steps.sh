@@ -53,7 +53,7 @@ await_stop() {
   await_true "PostgreSQL to stop" is_stopped_for_upgrade
   lock_data
   state="$(control_value 'Database cluster state')"
-  [[ "$state" == "$1" ]] || fail "PostgreSQL has ended as '$state', not as '$1'"
+  [[ "$state" == "$1" ]] || fail "PostgreSQL has stopped, but pg_control has the state '$state', and the upgrade needs '$1'"
 }
 
 is_stopped_for_upgrade() {

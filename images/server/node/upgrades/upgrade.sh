@@ -54,7 +54,7 @@ lock_upgrade() {
 
 # await_upgrade_lock: longer than a session outlives its deploy.
 await_upgrade_lock() {
-  lock_upgrade 40 || fail "a deploy still attends an upgrade; let that end"
+  lock_upgrade 40 || fail "a deploy is still upgrading this server; wait until that deploy has ended"
 }
 
 unlock_upgrade() {
@@ -71,7 +71,7 @@ await_upgrade() {
     if [[ -e "$upgrade_ready_file" ]]; then
       set_upgrade_phase "is ready for PostgreSQL $newer_major; if no deploy is running, the next one finishes or undoes the upgrade"
     else
-      set_upgrade_phase "is being upgraded to PostgreSQL $newer_major; without a deploy, it returns to $former_major by itself"
+      set_upgrade_phase "is being upgraded to PostgreSQL $newer_major; if the deploy is interrupted at this step, the server returns to PostgreSQL $former_major by itself"
       if lock_upgrade 0; then
         undo_unless_decided
         unlock_upgrade
