@@ -5,7 +5,7 @@
 import { commandName } from '../../base/commands.mjs';
 import { majority, synchronousCount } from '../../cluster/quorum.js';
 import { positionOf } from '../lib/lsn.js';
-import { problemOf, quorumOf, votersOf } from './health.js';
+import { isMajorityUnknown, mayLeadUnseen, problemOf, quorumOf, votersOf } from './health.js';
 import { sizeText } from './format.js';
 import { unaskedLeader } from './machine-advice.js';
 import { apartReason, uncheckedLinks } from './network.js';
@@ -77,16 +77,22 @@ function longestReplay(view: ClusterView, primary: NodeView): { readonly contain
   return waiting.reduce((most, each) => (each.bytes > most.bytes ? each : most), { container: '', bytes: 0 });
 }
 
-/** Explains why no server accepts writes, and what to do. */
+/** What a view without a primary proves. */
+export function noPrimaryPhrase(view: ClusterView): string {
+  return mayLeadUnseen(view) ? 'no server is known to accept writes' : 'no server accepts writes';
+}
+
+/** Explains why no server is seen to accept writes, and what to do. */
 export function whyNoPrimary(view: ClusterView): string {
   const unasked = unaskedLeader(view);
   if (unasked !== undefined) return `the leader cannot be asked: ${describeProblems(view, [unasked])}`;
   if (isLeaderUnknown(view)) return `no server can be asked: ${describeProblems(view, view.nodes)}`;
   const { up, voters, needed } = quorumOf(view);
-  if (up < needed) {
-    const silent = others(view).filter(({ raft }) => !raft.available);
+  const silent = others(view).filter(({ raft }) => !raft.available);
+  if (mayLeadUnseen(view))
+    return `${count(up, voters)}, and whether the others have a leader is not known; ${describeProblems(view, silent)}`;
+  if (up < needed && !isMajorityUnknown(view))
     return `${count(up, voters)}, but a majority needs ${needed}, so writes wait; ${describeProblems(view, silent)}`;
-  }
   const leader = leaderOf(view);
   const hint = `it usually takes seconds; if it lasts, see ${commandName('logs')}`;
   if (leader === undefined) return `no server leads in term ${newestTerm(view)}: an election is under way; ${hint}`;

@@ -17,12 +17,12 @@ import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
 import { awaitsReports } from './report-replicas.js';
 import { lostServerProblems } from './lost-servers.js';
-import { dockerFor, isHeard, unaskedLeader, unreachableProblem } from './machine-advice.js';
+import { dockerFor, isHeard, isMarkedLost, unaskedLeader, unreachableProblem } from './machine-advice.js';
 import { sizeText } from './format.js';
 import { idleBackupProblems } from './idle-backup.js';
 import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
-import { afterFence, fenceMeaning, followerProblem, siteProblems, standbyMeaning, standbyOf } from './standby.js';
+import { afterFence, fenceMeaning, followerProblem, siteProblems, standbyOf } from './standby.js';
 import { startingProblem, votesWhileStarting } from './starting-standby.js';
 import { outsideProblems } from './takeover.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
@@ -109,15 +109,6 @@ export function problemsOfMembers(view: ClusterView, except?: number): string[] 
   return [...clusterProblems(view), ...members.flatMap((node) => nodeProblems(view, node))].map(terminalLine);
 }
 
-/** One sentence: healthy or not, and what that means. */
-export function healthSentence(view: ClusterView): string {
-  const problems = problemsOf(view);
-  if (isLeaderUnknown(view)) return 'not healthy: its servers are too busy to tell whether a majority is up';
-  const standby = standbyOf(view);
-  const meaning = standby === undefined ? quorumOf(view).meaning : standbyMeaning(standby);
-  return problems.length === 0 ? `healthy: ${meaning}` : `not healthy: ${meaning}`;
-}
-
 /** The quorum state, based on which voters answer. Until the members are known, every node counts as a voter. */
 export function quorumOf(view: ClusterView) {
   const voters = votersOf(view);
@@ -125,6 +116,23 @@ export function quorumOf(view: ClusterView) {
     node.raft.available || (whyBusy(node) !== undefined && isHeard(view, node.id)) || votesWhileStarting(view, node);
   const down = view.nodes.filter((node) => !votes(node)).map(({ id }) => id);
   return { ...quorumState(voters, down), needed: majority(voters.length) };
+}
+
+/**
+ * Too few voters answer, but with those on the machines that cannot be asked they would be a majority. Perhaps only this
+ * computer is cut off, so the silence does not prove that writes wait.
+ */
+export function isMajorityUnknown(view: ClusterView): boolean {
+  const { up, needed } = quorumOf(view);
+  const mayVote = (id: number) =>
+    findNode(view, id)?.unreachable === true && (!isMarkedLost(view, id) || isHeard(view, id));
+  return up < needed && up + votersOf(view).filter(mayVote).length >= needed;
+}
+
+/** No server that answers is the leader, but a server that cannot be asked may lead and accept writes. */
+export function mayLeadUnseen(view: ClusterView): boolean {
+  if (leaderOf(view) !== undefined) return false;
+  return isLeaderUnknown(view) || unaskedLeader(view) !== undefined || isMajorityUnknown(view);
 }
 
 /** Ids of the voters; until members are known, of every node but the report replicas. */
@@ -146,6 +154,10 @@ function clusterProblems(view: ClusterView): string[] {
   const unasked = unaskedLeader(view);
   if (isLeaderUnknown(view)) return ['no server could be asked, so the leader is not known'];
   if (unasked !== undefined) return [`${unasked.container} leads, and whether it accepts writes is not known`];
+  if (primary === undefined && mayLeadUnseen(view))
+    return [
+      'no server that answers is the leader; the machines that do not answer may be down, or only cut off from here',
+    ];
   const problems: string[] = lostMajority === undefined ? [] : [lostMajority];
   const writers = view.nodes.filter(({ postgres }) => postgres.accepting && !postgres.inRecovery);
   if (writers.length > 1)

@@ -48,6 +48,10 @@ export function stillRunning(machine: Machine): string {
   return `${machineName(machine)} is marked lost, but its server runs; shut the machine down, or give it state: 'leaving' in hosts instead`;
 }
 
+export function isMarkedLost({ machines = [] }: ClusterView, id: number): boolean {
+  return machines.some((machine) => machine.id === id && isLost(machine));
+}
+
 /** Whether the servers that answer are in touch with server `id`. */
 export function isHeard(view: ClusterView, id: number): boolean {
   if (leaderOf(view) === undefined) return view.nodes.some(({ raft }) => raft.available && raft.leaderId === id);

@@ -1,6 +1,5 @@
 /** What `status --short` prints: the verdict, the problems, and a table with a row for each server. Pure. */
 import { commandName } from '../../base/commands.mjs';
-import { isLost } from '../../cluster/hosts.js';
 import {
   isReportReplica,
   primaryOf,
@@ -13,9 +12,11 @@ import {
 import { terminalLine } from '../lib/terminal-text.js';
 import { commitsWait, failoverSafety, failoverSentence } from './failover.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
-import { healthSentence, problemOf, problemsOf, quorumOf, votersOf } from './health.js';
+import { problemOf, problemsOf, quorumOf } from './health.js';
+import { isMarkedLost } from './machine-advice.js';
 import { remarksOf } from './remarks.js';
 import { durationText, followFactsOf, standbyOf } from './standby.js';
+import { healthSentence } from './verdict.js';
 
 const unknown = 'not known';
 const none = '-';
@@ -24,7 +25,7 @@ const none = '-';
 export function shortStatus(view: ClusterView, colours: Paint = plain): string {
   const paint = escaping(colours);
   const problems = problemsOf(view);
-  const verdict = `Cluster ${view.prefix} is ${verdictOf(view)}`;
+  const verdict = `Cluster ${view.prefix} is ${healthSentence(view)}`;
   const findings = [
     (problems.length === 0 ? paint.good : paint.bad)(verdict),
     ...problems.map((problem) => paint.bad(`- ${problem}`)),
@@ -32,23 +33,6 @@ export function shortStatus(view: ClusterView, colours: Paint = plain): string {
   ];
   const blocks = [findings, serverTable(view, paint), omittedWarnings(view).map(paint.notable)];
   return blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
-}
-
-/** A machine that this computer cannot reach may still serve, so its silence does not prove that writes wait. */
-function verdictOf(view: ClusterView): string {
-  const { up, voters, needed } = quorumOf(view);
-  const unasked = view.nodes.filter(
-    (node) => node.unreachable === true && !isMarkedLost(view, node) && votersOf(view).includes(node.id),
-  );
-  if (standbyOf(view) !== undefined || up >= needed || up + unasked.length < needed) return healthSentence(view);
-  const primary = primaryOf(view);
-  const writes =
-    primary === undefined
-      ? 'whether the cluster accepts writes is not known'
-      : commitsWait(view, primary)
-        ? `commits wait on ${primary.container}`
-        : `${primary.container} accepts writes`;
-  return `not healthy: ${up} of ${voters} servers ${up === 1 ? 'answers' : 'answer'}, and ${writes}`;
 }
 
 /** A paused failover is not among the problems, and the verdict alone would say that a server may fail. */
@@ -93,11 +77,6 @@ function machineOf({ machines }: ClusterView, { id }: NodeView): MachineView | u
   return machines?.find((machine) => machine.id === id);
 }
 
-function isMarkedLost(view: ClusterView, node: NodeView): boolean {
-  const machine = machineOf(view, node);
-  return machine !== undefined && isLost(machine);
-}
-
 /** A server that only gives this command no answer may still have a role. */
 function isKnownNotToServe({ unreachable, docker, entryPoint }: NodeView): boolean {
   if (unreachable === true) return false;
@@ -134,7 +113,7 @@ function stateOf(view: ClusterView, node: NodeView): string {
 
 function whyNotServing(view: ClusterView, node: NodeView): string {
   const { docker, entryPoint } = node;
-  if (node.unreachable === true) return isMarkedLost(view, node) ? 'machine marked lost' : 'machine does not answer';
+  if (node.unreachable === true) return isMarkedLost(view, node.id) ? 'machine marked lost' : 'machine does not answer';
   if (docker.status === 'missing') return 'no container';
   if (docker.status !== 'running') return ['exited', 'created'].includes(docker.status) ? 'stopped' : docker.status;
   if (!docker.onNetwork) return 'cut off from the network';

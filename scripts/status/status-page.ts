@@ -3,7 +3,7 @@ import { terminalLine } from '../lib/terminal-text.js';
 import { backupLines } from './backup-lines.js';
 import { tlsLines } from './certificates.js';
 import { failoverSafety, failoverSentence } from './failover.js';
-import { downSince, healthSentence, problemsOf, quorumOf, unescapedProblemsOf } from './health.js';
+import { downSince, mayLeadUnseen, problemsOf, quorumOf, unescapedProblemsOf } from './health.js';
 import { votesWhileStarting } from './starting-standby.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
 import { heartbeatLines } from './heartbeat.js';
@@ -20,9 +20,9 @@ import { lifeLine } from './source-archive.js';
 import { followFactsOf, followText, sourceLine, standbyOf } from './standby.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
 import { takeoverLine } from './takeover.js';
+import { healthSentence } from './verdict.js';
 import { verificationLines } from './verification-lines.js';
 import {
-  isLeaderUnknown,
   leaderOf,
   newestTerm,
   primaryOf,
@@ -166,7 +166,7 @@ function raftLines(view: ClusterView, paint: Paint): string[] {
 function leaderLine(view: ClusterView, paint: Paint): string {
   const leader = shownLeader(view);
   if (leader !== undefined) return paint.leader(`Leader: Node ${leader.id}`);
-  return paint.bad(`Leader: ${isLeaderUnknown(view) ? 'not known' : 'none'}`);
+  return paint.bad(`Leader: ${mayLeadUnseen(view) ? 'not known' : 'none'}`);
 }
 
 /** Of a busy server without HTTP, its followers tell that it leads. */
@@ -192,7 +192,8 @@ function replicationLines(view: ClusterView, paint: Paint): string[] {
       const stream = primary === undefined ? undefined : streamOf(primary, node);
       const source = shownLeader(view);
       const isBusy = source !== undefined && whyBusy(source) !== undefined;
-      if (isBusy && primary === undefined) return `${position}, ${paint.notable('stream not known')}`;
+      if (primary === undefined && (isBusy || mayLeadUnseen(view)))
+        return `${position}, ${paint.notable('stream not known')}`;
       if (stream === undefined) return `${position}, ${paint.bad('not streaming')}`;
       const lag = `lag ${isBusy ? 'at least ' : ''}${sizeText(stream.replayLagBytes)}`;
       const state = stream.incomplete === true ? 'being completed' : `${stream.state} (${stream.syncState})`;

@@ -2,8 +2,8 @@
 import { synchronousCount } from '../../cluster/quorum.js';
 import { nodeName } from '../../cluster/topology.js';
 import { nameOfApplication } from '../access/read-node.js';
-import { isLeaderUnknown, primaryOf, type ClusterView } from '../access/view.js';
-import { unaskedLeader } from './machine-advice.js';
+import { primaryOf, type ClusterView } from '../access/view.js';
+import { mayLeadUnseen } from './health.js';
 
 export interface SynchronousSet {
   /** How many of `standbys` must confirm; 0 when commits do not wait. */
@@ -37,7 +37,7 @@ export function readSynchronousNames(setting: string): Omit<SynchronousSet, 'inF
 /** `any 1 of replica1, replica2 (in force)`. */
 export function synchronousSentence(view: ClusterView): string {
   const set = synchronousSetOf(view);
-  if (isLeaderUnknown(view) || unaskedLeader(view) !== undefined) return 'not known, since the leader cannot be asked';
+  if (mayLeadUnseen(view)) return 'not known, since the leader cannot be asked';
   if (set === undefined) return 'no standby, since no server accepts writes';
   const { needed, standbys, inForce } = set;
   const who = needed === 0 ? 'no other server' : `any ${needed} of ${standbys.join(', ')}`;

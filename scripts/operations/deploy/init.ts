@@ -4,7 +4,8 @@ import { clusterTopology, type ClusterTopology } from '../../../cluster/topology
 import { UserError } from '../../lib/errors.js';
 import type { Progress } from '../../lib/progress.js';
 import type { Report } from '../../lib/report.js';
-import { healthSentence, problemsOf } from '../../status/health.js';
+import { problemsOf } from '../../status/health.js';
+import { healthSentence } from '../../status/verdict.js';
 import { withLive } from '../../access/open.js';
 import { readStatus } from '../../status/read-status.js';
 import { brokenCompanions } from '../../status/sidecars.js';

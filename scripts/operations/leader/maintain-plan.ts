@@ -2,7 +2,7 @@
 import { commandName } from '../../../base/commands.mjs';
 import { majority } from '../../../cluster/quorum.js';
 import { UserError } from '../../lib/errors.js';
-import { whyNoPrimary } from '../../status/failover.js';
+import { noPrimaryPhrase, whyNoPrimary } from '../../status/failover.js';
 import { ownProblemsOf, problemOf, problemsOf, votersOf } from '../../status/health.js';
 import { standbyOf, whyNoLogin } from '../../status/standby.js';
 import { isReportReplica, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
@@ -31,7 +31,7 @@ export function whyNeeded(view: ClusterView, node: NodeView): string | undefined
     return `it is the only server that votes; you need three servers (${wayToThree(view)}) to maintain one while writes go on; ${unchanged}`;
   }
   if (primaryOf(view) === undefined) {
-    return `no server accepts writes: ${whyNoPrimary(view)}; ${unchanged}`;
+    return `${noPrimaryPhrase(view)}: ${whyNoPrimary(view)}; ${unchanged}`;
   }
   const others = voters.filter((id) => id !== node.id);
   const healthy = others.filter((id) => problemOf(view, id) === undefined);

@@ -2,9 +2,9 @@
 import { commandName } from '../../../base/commands.mjs';
 import { majority } from '../../../cluster/quorum.js';
 import { UserError } from '../../lib/errors.js';
-import { whyNoPrimary } from '../../status/failover.js';
+import { noPrimaryPhrase, whyNoPrimary } from '../../status/failover.js';
 import { sizeText } from '../../status/format.js';
-import { problemOf, quorumOf, votersOf } from '../../status/health.js';
+import { isMajorityUnknown, problemOf, quorumOf, votersOf } from '../../status/health.js';
 import { busyRemedy } from '../../status/unchecked.js';
 import {
   findNode,
@@ -79,9 +79,9 @@ function noPrimaryText(view: ClusterView): string {
   const { up, needed } = quorumOf(view);
   const reason = whyNoPrimary(view);
   if (view.nodes.some((node) => !node.raft.available && whyBusy(node) !== undefined)) return reason;
-  return up < needed
+  return up < needed && !isMajorityUnknown(view)
     ? `no majority: ${reason}`
-    : `no server accepts writes, so a switchover is not possible: ${reason}`;
+    : `${noPrimaryPhrase(view)}, so a switchover is not possible: ${reason}`;
 }
 
 /** A switchover is asked for in a session on the primary. */

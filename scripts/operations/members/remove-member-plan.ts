@@ -2,7 +2,7 @@
 import { commandName } from '../../../base/commands.mjs';
 import { isActive, isLost } from '../../../cluster/hosts.js';
 import { fewestLeft, majority } from '../../../cluster/quorum.js';
-import { whyNoPrimary } from '../../status/failover.js';
+import { noPrimaryPhrase, whyNoPrimary } from '../../status/failover.js';
 import { problemOf, votersOf } from '../../status/health.js';
 import { isHeard, stillRunning, unaskedLeader, whyLostForGood } from '../../status/machine-advice.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
@@ -50,7 +50,7 @@ export function whyMarkedMustStay(
 /** Why server `id` cannot be removed yet; undefined when a majority of the remaining voters is healthy. */
 export function whyNotRemovable(view: ClusterView, id: number): string | undefined {
   if (primaryOf(view) === undefined) {
-    return `no server accepts writes: ${whyNoPrimary(view)}`;
+    return `${noPrimaryPhrase(view)}: ${whyNoPrimary(view)}`;
   }
   const voters = votersOf(view);
   if (!voters.includes(id)) return undefined;

@@ -8,7 +8,7 @@ import { messageOf, UserError } from '../../lib/errors.js';
 import { nestedReport } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import type { Container } from '../../access/docker.js';
-import { whyNoPrimary } from '../../status/failover.js';
+import { noPrimaryPhrase, whyNoPrimary } from '../../status/failover.js';
 import { votersOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
 import { lowersAfterRoll } from '../../status/pause.js';
@@ -46,7 +46,7 @@ const orderRemedy =
   'it was not replaced and keeps running: deploy all servers at once, without -target and with the default -parallelism';
 
 function noPrimaryText(view: ClusterView): string {
-  return `no server accepts writes (${whyNoPrimary(view)})`;
+  return `${noPrimaryPhrase(view)} (${whyNoPrimary(view)})`;
 }
 
 /** @throws UserError when the container must not be replaced; it keeps running unchanged */

@@ -137,7 +137,7 @@ describe('the short status of machines', () => {
 
   it('says that there is no majority when its machines are marked lost', () => {
     const view = withSilentMachine(withSilentMachine(viewOn({ 1: 'lost', 2: 'lost', 3: 'active' }), 1), 2);
-    expect(verdict(view)).toContain('no majority');
+    expect(verdict(withRaft(view, 3, { state: 'candidate', leaderId: 0 }))).toContain('no majority');
   });
 });
 
