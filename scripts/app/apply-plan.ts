@@ -70,8 +70,6 @@ function outputPath(fallback: string): string {
 }
 
 async function applyQuietly(plan: SavedPlan, log: DeployLog): Promise<Applied> {
-  // a write to a terminal that was closed fails, and this process has to stay until Terraform has stopped
-  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   const progress = openProgress(process.stdout, process.stderr);
   const hidden: string[] = [];
   let isInterrupted = false;

@@ -15,6 +15,8 @@ import { terraformBelow } from './processes.mjs';
 /** Milliseconds between scans for a new terraform process: the program starts several in sequence. */
 const scanEvery = 200;
 
+const ignore = () => undefined;
+
 export interface Ended {
   readonly status: number;
   /** The first signal received, if any. */
@@ -45,6 +47,9 @@ export async function runToCompletion(
   let interruptedBy: NodeJS.Signals | undefined;
   let timer: NodeJS.Timeout | undefined;
   const asked = new Set<number>();
+  // A write to a terminal that was closed fails. If that ended this process, Terraform would die of its broken pipe.
+  // The listener stays, because such an error arrives later than its write.
+  for (const stream of [process.stdout, process.stderr]) stream.off('error', ignore).on('error', ignore);
   const target = typeof output === 'function' ? 'pipe' : (output ?? 'inherit');
   const child = spawn(program, [...args], {
     cwd,

@@ -1,7 +1,9 @@
-import { EventEmitter } from 'node:events';
+import { spawn } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text as readAll } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runToCompletion } from '../../../../scripts/lib/interruption.js';
 import { eventually } from '../../../support/eventually.js';
@@ -74,6 +76,26 @@ describe('runToCompletion', () => {
     writeFileSync(file('go'), '');
     expect(await ended).toEqual({ status: 1, interruptedBy: 'SIGINT' });
     expect(read('log')).toBe('interrupted\ndone\n');
+  });
+
+  it('keeps reading from terraform when its own output can no longer be written', async () => {
+    const module = new URL('../../../../scripts/lib/interruption.ts', import.meta.url);
+    const script = 'until [ -e shown ]; do echo working; read -r -t 0.05 <> pipe; done; echo saving; touch saved';
+    const command = { program: 'bash', args: ['-c', `${first}${script}`], cwd: directory, terraform: 'terraform' };
+    writeFileSync(
+      file('caller.mjs'),
+      `import { writeFileSync } from 'node:fs';
+      const { runToCompletion } = await import(${JSON.stringify(module)});
+      const output = (line) => {
+        process.stdout.write(line);
+        setImmediate(() => writeFileSync(${JSON.stringify(file('shown'))}, ''));
+      };
+      await runToCompletion({ ...${JSON.stringify(command)}, env: process.env, output }, console.error);`,
+    );
+    const caller = spawn(process.execPath, ['--import', 'tsx', file('caller.mjs')], { stdio: 'pipe' });
+    caller.stdout.destroy();
+    const [errors, [status]] = await Promise.all([readAll(caller.stderr), once(caller, 'exit') as Promise<[number]>]);
+    expect([status, existsSync(file('saved'))], errors).toEqual([0, true]);
   });
 
   it('fails when the program is not there', async () => {
