@@ -75,7 +75,8 @@ export const afterDemotion =
   `for that cluster, ${commandName('promote')} finishes the promotion and ${commandName('promote', '--undo')} takes it back. ` +
   `Once the promotion is finished, deploy the demoted cluster with standbyOf, and run ${commandName('follow')}`;
 
-export const fenceMeaning = 'that cluster was promoted, and has told the servers here to stop';
+/** A definition, so that it is also true while only some of the servers are fenced. */
+export const fenceMeaning = 'a fence keeps a cluster from accepting writes once another was promoted in its place';
 
 export const afterFence =
   `to make this cluster a standby, save the commits that the promoted cluster lacks, deploy this cluster with standbyOf, and run ${commandName('follow')}. ` +

@@ -2,7 +2,7 @@
 import { commandName, type commands } from '../../../base/commands.mjs';
 import type { Mode, ModeReading } from '../../access/mode.js';
 import { creatingCommand } from '../../lib/own-stack.js';
-import { afterDemotion, afterFence } from '../../status/standby.js';
+import { afterDemotion, afterFence, fenceMeaning } from '../../status/standby.js';
 
 /** A flag has rules of its own if it needs another cluster than the other forms of its command. */
 export type Command =
@@ -91,7 +91,7 @@ function wordsFor({ mode, site }: ModeReading): [state: string, advice: string] 
       `${status}, and only ${commandName('promote')} makes it accept writes`,
     ];
   if (mode === 'promoting') return ['being promoted', `if no promotion is running, run ${commandName('promote')}`];
-  if (site.fenced !== undefined) return ['fenced (a promoted cluster has told it to stop)', afterFence];
+  if (site.fenced !== undefined) return [`fenced (${fenceMeaning})`, afterFence];
   if (mode === 'demoted') return [`demoted in favour of cluster ${site.demotion?.target ?? ''}`, afterDemotion];
   if (mode === 'upgrading')
     return [

@@ -6,7 +6,7 @@ import type { Live } from '../../access/open.js';
 import { readSiteIfKnown } from '../../access/site.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { afterFence } from '../../status/standby.js';
+import { afterFence, fenceMeaning } from '../../status/standby.js';
 import { askArchives } from '../backups/archive-record.js';
 import { readDemotion } from '../backups/store-files.js';
 import { findFenced } from './fence.js';
@@ -28,9 +28,7 @@ export async function refusePassiveSite(live: Live): Promise<void> {
   // only the records have the marks of stopped servers. Of those that run, one is enough: it may be all that is left
   const [marked] = fenced === undefined ? (await findFenced(live)).fenced : [`cluster ${prefix}`];
   if (marked !== undefined)
-    throw new UserError(
-      `nothing was changed: ${marked} is fenced (a promoted cluster has told it to stop); ${afterFence}`,
-    );
+    throw new UserError(`nothing was changed: ${marked} is fenced (${fenceMeaning}); ${afterFence}`);
 }
 
 /** Those that still follow could form a second group. */

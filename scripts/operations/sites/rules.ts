@@ -5,7 +5,7 @@ import type { Docker } from '../../access/docker.js';
 import { isPassive, readSiteIfKnown, type Site } from '../../access/site.js';
 import { UserError } from '../../lib/errors.js';
 import type { Archive } from '../../state/archives.js';
-import { afterDemotion, afterFence } from '../../status/standby.js';
+import { afterDemotion, afterFence, fenceMeaning } from '../../status/standby.js';
 import { findData } from '../backups/find-data.js';
 import { requestedRestore } from '../backups/pending-restore.js';
 
@@ -22,7 +22,7 @@ export function siteRefusal(
       `and a deploy never promotes a cluster; keep standbyOf until ${commandName('promote')} has run`
     );
   if (fenced !== undefined && (standbyOf === undefined || fenced.some((id) => !nodes.some((node) => node.id === id))))
-    return `cluster ${prefix} is fenced (a promoted cluster has told it to stop), so a deploy must have standbyOf and must keep all its servers; ${afterFence}`;
+    return `cluster ${prefix} is fenced (${fenceMeaning}), so a deploy must have standbyOf and must keep all its servers; ${afterFence}`;
   if (demotion === undefined) return undefined;
   // the only copy of the last commits may be on a server that would go
   const losesVoters = demotion.voters.some((id) => !nodes.some((node) => node.id === id));
