@@ -9,6 +9,7 @@ import {
   type MachineView,
   type NodeView,
 } from '../access/view.js';
+import { alignedLines } from '../lib/aligned-lines.js';
 import { terminalLine } from '../lib/terminal-text.js';
 import { commitsWait, failoverSafety, failoverSentence } from './failover.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
@@ -59,17 +60,12 @@ function serverTable(view: ClusterView, paint: Paint): string[] {
       lagOf(view, node),
     ].map(terminalLine),
   );
-  const widths = heading.map((_, column) => Math.max(...[heading, ...rows].map((row) => row[column]?.length ?? 0)));
-  const line = (cells: readonly string[]) =>
-    cells
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join('  ')
-      .trimEnd();
+  const [title = '', ...lines] = alignedLines([heading, ...rows]);
   // problemOf() judges a member of a Raft group, which the servers of a standby cluster are not
   const isFaulty = ({ id }: NodeView) => standbyOf(view) === undefined && problemOf(view, id) !== undefined;
   return [
-    paint.heading(line(heading)),
-    ...view.nodes.map((node, index) => (isFaulty(node) ? paint.bad : plain.bad)(line(rows[index] ?? []))),
+    paint.heading(title),
+    ...view.nodes.map((node, index) => (isFaulty(node) ? paint.bad : plain.bad)(lines[index] ?? '')),
   ];
 }
 

@@ -2,9 +2,9 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { Live } from '../../access/open.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { list } from '../../plan/format.js';
 import { isInForce, readTls } from '../../state/tls-state.js';
 import { addressesOf, closeSession, isOpen, openSession, type Address, type ClientLogin } from './addresses.js';
-import { listOf } from './plan.js';
 import { addressText, takesWrites } from './result.js';
 import { superuserOf, type Login } from './scratch.js';
 import type { ClientAddress, Traffic } from './traffic.js';
@@ -26,7 +26,7 @@ export async function chooseClients(live: Live, scratch: Login): Promise<Clients
   const closed = all.filter((address) => !open.includes(address));
   const addresses = open.map((address) => clientAt(address, login));
   if (closed.length === 0) return { addresses, notTried: [] };
-  const skip = `The drill skipped ${listOf(closed.map(addressText), 'conjunction')}, because allowFrom does not admit its clients there.`;
+  const skip = `The drill skipped ${list(closed.map(addressText))}, because allowFrom does not admit its clients there.`;
   if (open.some(takesWrites)) return { addresses, notTried: [skip] };
   // Without writes the drill would prove nothing. No list limits the superuser at a server, and every command logs in so.
   const superuser = { ...login, user: 'postgres', password: superuserOf(live).password };

@@ -1,6 +1,7 @@
 /** Decides which steps of the drill apply to a cluster, and what their results prove. Pure. */
 import { toleratedFailures } from '../../../cluster/quorum.js';
 import type { ClusterView } from '../../access/view.js';
+import { list } from '../../plan/format.js';
 import { votersOf } from '../../status/health.js';
 import { stepNames, stepTitles, type DrillResult, type StepName, type StepResult } from './result.js';
 
@@ -83,9 +84,5 @@ export function notTriedIn(steps: readonly StepResult[]): string[] {
     const reason = reasons.join('; ');
     titles.set(reason, [...(titles.get(reason) ?? []), stepTitles[step].toLowerCase()]);
   }
-  return [...[...titles].map(([reason, names]) => `The drill did not ${listOf(names)}: ${reason}.`), ...neverTried];
-}
-
-export function listOf(items: readonly string[], type: 'conjunction' | 'disjunction' = 'disjunction'): string {
-  return new Intl.ListFormat('en-GB', { type }).format(items);
+  return [...[...titles].map(([reason, names]) => `The drill did not ${list(names, 'or')}: ${reason}.`), ...neverTried];
 }

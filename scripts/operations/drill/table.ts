@@ -1,5 +1,6 @@
 /** The result of the drill for a terminal, and as Markdown for a ticket or an audit. Pure. */
 import prettyMs from 'pretty-ms';
+import { alignedLines } from '../../lib/aligned-lines.js';
 import { terminalLine } from '../../lib/terminal-text.js';
 import { markdownText } from '../../plan/markdown-text.js';
 import {
@@ -80,16 +81,16 @@ function takenIn({ steps }: DrillResult): StepResult[] {
 
 export function drillText(result: DrillResult): string {
   const steps = takenIn(result);
-  const columns = columnsFor(steps).map(({ heading, cell, isText }) => {
-    const cells = [...heading, ...steps.map(cell)];
-    const width = Math.max(...cells.map(({ length }) => length));
-    return cells.map((text) => (isText ? text.padEnd(width) : text.padStart(width)));
-  });
-  const rows = Array.from({ length: steps.length + 2 }, (_, row) => columns.map((cells) => cells[row]).join('  '));
+  const columns = columnsFor(steps);
+  const rows = [
+    columns.map(({ heading }) => heading[0]),
+    columns.map(({ heading }) => heading[1]),
+    ...steps.map((step) => columns.map(({ cell }) => cell(step))),
+  ];
   const list = (title: string, items: readonly string[]) =>
     items.length === 0 ? [] : [title, ...items.map((item) => `  - ${terminalLine(item)}`)];
   const blocks = [
-    steps.length === 0 ? [] : rows.map((row) => row.trimEnd()),
+    steps.length === 0 ? [] : alignedLines(rows, (column) => columns[column]?.isText !== true),
     legendFor(steps),
     list('Not tried:', result.notTried),
     list('Problems:', result.problems),

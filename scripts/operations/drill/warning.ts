@@ -2,9 +2,9 @@
 import type { Live } from '../../access/open.js';
 import { answeringServers, type ClusterView } from '../../access/view.js';
 import { terminalLine } from '../../lib/terminal-text.js';
+import { list } from '../../plan/format.js';
 import { clustersBeside } from '../machines/other-clusters.js';
 import { applicationName } from './addresses.js';
-import { listOf } from './plan.js';
 import type { StepName } from './result.js';
 import { superuserOf } from './scratch.js';
 
@@ -35,10 +35,7 @@ export async function readWarning(live: Live, view: ClusterView, steps: readonly
   const more = applications.length - mostListed;
   const hasFaults = steps.some((step) => step !== 'restore');
   return [
-    `In cluster ${live.prefix}, the drill will ${listOf(
-      steps.map((step) => deeds[step]),
-      'conjunction',
-    )}.`,
+    `In cluster ${live.prefix}, the drill will ${list(steps.map((step) => deeds[step]))}.`,
     ...(hasFaults
       ? ['That breaks the connections and transactions of all clients, and empties all unlogged tables.']
       : []),
