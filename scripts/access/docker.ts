@@ -293,7 +293,7 @@ export function readContainers(json: string, networks: NetworkIds, machine?: num
   const result = z.array(inspected).safeParse(JSON.parse(json));
   if (!result.success) {
     throw new UserError(
-      `docker inspect answered in a form we do not know: ${z.prettifyError(result.error)}\nThis version of pgraft-cluster cannot read that answer of Docker. Try a newer pgraft-cluster, or report this message with the output of docker version`,
+      `this version of pgraft-cluster cannot read the answer of docker inspect: ${z.prettifyError(result.error)}\nTry a newer pgraft-cluster, or report this message with the output of docker version`,
     );
   }
   const labelled = (label: string) => result.data.filter(({ Config }) => Config.Labels[label] !== undefined);

@@ -57,7 +57,9 @@ export async function readAccess(prefix: string, docker: Docker): Promise<Access
   const { held, silent, newest } = await askAccess(await runningServers(prefix, docker), docker, true);
   if (held.length > 0) return newest?.policy ?? noRules;
   const cause = silent.join('; ') || 'none runs';
-  throw new UserError(`no server tells its access rules (${cause}); ${commandName('status')} tells why`);
+  throw new UserError(
+    `the access rules could not be read from any server (${cause}); ${commandName('status')} tells why`,
+  );
 }
 
 async function ask(container: string, docker: Docker, end: AbortSignal): Promise<HeldAccess | string> {

@@ -54,7 +54,7 @@ export async function reconcile(declared: Catalog, tools: ReconcileTools): Promi
     if (round === mostRounds) {
       const left = changes.flatMap((change) => describeChange(change) ?? []).join('; ');
       throw new UserError(
-        `these changes do not last: ${left}; the deploy has made them several times, and they are still not in force. Something else, such as another tool, may be changing the same roles or databases; stop what undoes them, then deploy again`,
+        `the deploy has made these changes several times, but they do not last: ${left}. Another tool may be changing the same roles or databases; stop whatever undoes the changes, then deploy again`,
       );
     }
     // first, since the next run cannot tell what an interrupted one has done. npm start shows a hook's warnings

@@ -33,7 +33,7 @@ export async function findLogin(role: string, wanted: string | undefined, live: 
   const primary = primaryOf(view)?.endpoint;
   const endpoint = primary ?? answeringServers(view)[0]?.endpoint;
   if (endpoint === undefined)
-    throw new UserError(`no server answers, and only they know the roles; ${commandName('status')} tells why`);
+    throw new UserError(`no server answers, so the role cannot be looked up; ${commandName('status')} tells why`);
   const query = queryOf(live, endpoint);
   const { password, hasCertificate } = expectLogin(role, await readLogins([role], live, query));
   const database = chooseDatabase(role, wanted, await query<Access>(accessSql, { values: [role] }));
@@ -54,6 +54,6 @@ export function chooseDatabase(role: string, wanted: string | undefined, all: re
     throw new UserError(`there is no database ${shownName(wanted)}; declare it in databases, and deploy`);
   if (found.mayConnect) return wanted;
   throw new UserError(
-    `role ${shownName(role)} may not connect to database ${shownName(wanted)}; if it only needs to connect, have the owner run GRANT CONNECT for it. For more rights, add the database to its readOnly or readWrite, or declare it as the owner or an inheriting member of the owner`,
+    `role ${shownName(role)} may not connect to database ${shownName(wanted)}; if the role only needs to connect, have the database's owner run GRANT CONNECT. For more rights, add the database to the role's readOnly or readWrite, or declare the role as the owner or an inheriting member of the owner`,
   );
 }

@@ -99,7 +99,7 @@ export function expectLogin(role: string, logins: ReadonlyMap<string, Login>): L
   if (login === undefined) throw new UserError(`there is no role ${shownName(role)}; declare it in roles, and deploy`);
   if (!login.mayLogIn)
     throw new UserError(
-      `role ${shownName(role)} may not log in, and a deployed login: false has removed its password; choose one of its members, or deploy it with login: true, which gives it a new one`,
+      `role ${shownName(role)} may not log in, and a role that is deployed with login: false has no password; choose one of its members, or deploy the role with login: true, which gives it a new password`,
     );
   return login;
 }

@@ -10,7 +10,9 @@ export const command = new Command('demote');
 
 export async function run(): Promise<number> {
   if (!process.connected)
-    throw new UserError(`a cluster is demoted by ${commandName('promote')} of its standby cluster`);
+    throw new UserError(
+      `demote cannot be run by itself; to demote a cluster, run ${commandName('promote')} for its standby cluster`,
+    );
   try {
     const work = `${commandName('promote')} of its standby cluster`;
     await changeCluster('demote', work, async (live, { report }) => answerRequests(new Source(live, report)), {

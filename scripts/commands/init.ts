@@ -47,7 +47,7 @@ export async function run(): Promise<number> {
   // the commands would go on to take that cluster, and not the one of the new app
   if (seemsStandalone('pgraft'))
     throw new UserError(
-      'the command start has already deployed the cluster pgraft from this directory, and the commands would take that cluster for the new one; run init in another directory',
+      'the command start has already deployed the cluster pgraft from this directory, and later commands would act on that cluster instead of the new one; run init in another directory',
     );
   const onTerminal = async (question: string) =>
     ask(question, { output: process.stderr, interrupted: 'nothing was written' });

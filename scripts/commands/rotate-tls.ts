@@ -37,8 +37,8 @@ export async function run(): Promise<number> {
     const { state, image, missed } = await rotateTls(prefix, { newAuthority }, { docker, clock, report });
     if (missed.length > 0) {
       throw new UserError(
-        `${missed.join(', ')}: not reached, and keeping the former certificate; the others have the new one. ` +
-          `${commandName('start')} sends it when they are back`,
+        `the new certificate has reached all but ${missed.join(', ')}, where the former one stays in use; ` +
+          `bring back what is stopped or does not answer, then run ${commandName('start')} to send it the new certificate`,
       );
     }
     // also without --new-ca, which may have been interrupted

@@ -62,7 +62,9 @@ export async function run(): Promise<number> {
       if (refusal !== undefined) throw new AbandonedError(refusal);
       const isStandby = reading.mode === 'following' && !reading.isHalfway;
       if (isStandby && removeLeftovers)
-        throw new AbandonedError("a standby cluster replays its source's removals; remove the leftover files there");
+        throw new AbandonedError(
+          "a standby cluster removes files only by replaying its source cluster's WAL; use --remove-leftovers on the source cluster",
+        );
       const progress = openProgress(json ? process.stderr : process.stdout, process.stderr);
       const verify = isStandby ? verifyStandby : verifyCluster;
       const verifying = withCancellation(async ({ end }) =>

@@ -109,7 +109,7 @@ export function readArchiveFile(path: string): readonly Archive[] {
     return archiveList.parse(JSON.parse(written));
   } catch {
     throw new UserError(
-      `${path} is damaged, and the backups cannot be read without it; put your copy of it there, or move it away: the servers have a list too, from which the archives and their keys are then read`,
+      `${path} is damaged, and the backups cannot be read without it; put your copy of it there, or move the damaged file away, so that the archives and their keys are read from the servers`,
     );
   }
 }

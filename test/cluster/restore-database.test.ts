@@ -91,7 +91,7 @@ it('copies a database with more tables than a server of the cluster can lock', a
 });
 
 it.each([
-  ['shpo', 'latest', 'other', '--database shpo: there was none at that time, only app, postgres'],
+  ['shpo', 'latest', 'other', '--database shpo: there was no such database at that time, only app, postgres'],
   ['shop', 'latest', 'app', '--into app: that database exists'],
   ['postgres', 'latest', 'other', 'without being a superuser'],
   ['app', '2001-01-01 00:00 UTC', 'other', 'the backups do not have that moment'],

@@ -168,7 +168,7 @@ describe('a cluster whose size was given by a flag', () => {
     );
     await docker('start', project.container('primary'));
     const refused = await script('--destroy');
-    expect(refused.output).toContain('if it may go with all its data, run npm run destroy');
+    expect(refused.output).toContain('with all its data anyway, run npm run destroy');
     expect(refused.status).toBe(1);
     expect(await project.objects()).toEqual(before);
   });

@@ -210,7 +210,7 @@ async function inspectCluster(live: Live, isUnformed: boolean): Promise<Found> {
   const mismatch = machines && mismatchWithHosts(machines, containers, members);
   if (mismatch !== undefined)
     throw new UserError(
-      `${mismatch}; give hosts as cluster ${prefix} has them now, so that the setting lists the machines on which its servers run; nothing was changed`,
+      `${mismatch}; set hosts to the machines on which the servers of cluster ${prefix} run now; nothing was changed`,
     );
   return { containers, poolers, exporter, secrets, members, hosts: machines && hostsOf(machines) };
 }
@@ -314,7 +314,7 @@ async function findPresent(prefix: string, containers: readonly Container[], doc
   const images = (await Promise.all(docker.engines.map(imagesOn))).flat();
   if (!objects.some(({ kind }) => kind === 'network')) {
     throw new UserError(
-      `the network of cluster ${prefix} is gone; there is only ${listed(objects)}; a cluster can be taken into the Terraform state only while its Docker network exists; nothing was changed`,
+      `the network of cluster ${prefix} is gone, and a cluster cannot be taken into the Terraform state without its Docker network; there is only ${listed(objects)}; nothing was changed`,
     );
   }
   const { held } = await readProtection(prefix, docker);

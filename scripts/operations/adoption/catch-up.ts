@@ -71,7 +71,7 @@ export async function catchUpForDestroy(
   if (standing.kind !== 'behind') return given;
   if (standing.isNewHere && !isConfirmed)
     throw new UserError(
-      `nothing was removed: another ${projectNoun} has deployed cluster ${prefix}; if it may go with all its data, run ${commandName('destroy')}`,
+      `nothing was removed: another ${projectNoun} has deployed cluster ${prefix}; to remove that cluster with all its data anyway, run ${commandName('destroy')}`,
     );
   const settings = withRemembered(given, standing, tools);
   return orWarning(settings, tools, async () => rebuild(settings, standing, tools));

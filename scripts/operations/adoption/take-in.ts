@@ -196,7 +196,7 @@ async function expectDescribed(
     if (postgres.host !== declared.address || postgres.port !== declared.postgresPort)
       throw new UserError(
         `nothing was changed: ${container} listens on ${postgres.host}:${postgres.port}, and is declared at ` +
-          `${String(declared.address)}:${declared.postgresPort}; give hosts and postgresPort as cluster ${prefix} has them`,
+          `${String(declared.address)}:${declared.postgresPort}; set hosts and postgresPort to the values with which cluster ${prefix} runs`,
       );
   }
 }

@@ -165,7 +165,8 @@ export async function sendBackupLines(
   const send = async (container: string) => runIn(docker, container, ofNode('backup-settings'), { input, deadline });
   const answers = await Promise.all(containers.map(async (container) => ({ container, ...(await send(container)) })));
   const failed = answers.find(({ ok }) => !ok);
-  if (failed) throw new UserError(`${failed.container}: ${failed.cause}; correct backup, then deploy again`);
+  if (failed)
+    throw new UserError(`${failed.container}: ${failed.cause}; correct the setting backup, then deploy again`);
 }
 
 /**

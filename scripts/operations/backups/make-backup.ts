@@ -43,7 +43,7 @@ export async function makeBackup(
     const newest = (await readBackupsOf(live, container)).made.at(-1);
     if (newest === undefined)
       throw new UserError(
-        `${container} has made a backup, and the store does not have it: the backup store lists no backup at all. See ${commandName('backups')} and ${commandName('status')}, then run this again`,
+        `${container} has made a backup, but the backup store lists no backup at all; see ${commandName('backups')} and ${commandName('status')}, then run this again`,
       );
     if (newest.hasDamagedPages === true) throw new UserError(damageSentence(newest));
     return newest;

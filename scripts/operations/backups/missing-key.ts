@@ -47,7 +47,7 @@ export async function refuseWithoutKey(
     // a cluster that was never deployed has no volume
     if (backup.s3 === undefined || readArchives(prefix).length > 0) return;
     throw new UserError(
-      `the key of no archive of cluster ${prefix} is known here, and ${where} cannot be read: ${error.message}. So it is not known whether the cluster has backups there; make that store readable, then run this again`,
+      `it is not known whether cluster ${prefix} has backups, because this directory has no key of an archive, and ${where} cannot be read: ${error.message}; make that store readable, then run this again`,
     );
   }
   const name = content.archives.find((one) => one.name === from)?.name ?? newerWithoutKey(prefix, content);

@@ -57,7 +57,7 @@ export async function readBackupServers(
   const sent = await readSentSettings(primary, docker);
   if (sent === undefined)
     throw new UserError(
-      `${primary} did not tell its backup settings: they could not be read from that container. Check with ${commandName('status')} that the server is running, then run this again`,
+      `the backup settings could not be read from ${primary}; check with ${commandName('status')} that the server is running, then run this again`,
     );
   const { backup } = sent;
   if (backup === undefined) throw new UserError(`cluster ${prefix} has no backups; set backup, then deploy`);

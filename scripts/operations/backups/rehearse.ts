@@ -67,7 +67,7 @@ export async function rehearse(
   const noted = await runIn(live.docker, container, note, { deadline });
   if (!noted.ok)
     throw new UserError(
-      `the backup can be restored, but that could not be noted: ${noted.problem}. The backup store therefore has no record of this rehearsal; fix the cause, then run this again`,
+      `the backup can be restored, but this rehearsal could not be recorded in the backup store: ${noted.problem}; fix the cause, then run this again`,
     );
   await recordRehearsal(live, newest.name, { problem: '', report });
   await expectFound(archive, newest.name, openStores(prefix, { server: async () => Promise.resolve(server), end }));

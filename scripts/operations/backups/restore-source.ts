@@ -61,7 +61,9 @@ export async function findSource(
       .map(({ name }) => name)
       .filter((name) => name !== archive.name);
     const fix = others.length === 0 ? '' : `, or choose another with ${option}: ${others.join(', ')}`;
-    throw new UserError(`archive ${archive.name} has no backups; see that the store is the one that had them${fix}`);
+    throw new UserError(
+      `archive ${archive.name} has no backups; check that this is the store to which the backups were written${fix}`,
+    );
   }
   // a backup's end is known to the second, and a restore needs one that ended in an earlier second
   const earliest = first.stop + 1_000;

@@ -218,7 +218,7 @@ export async function chooseArchive(
   const { following } = archives.length === 0 ? await readSiteIfKnown(prefix, live.docker) : {};
   if (following !== undefined)
     throw new UserError(
-      `cluster ${prefix} is a standby of cluster ${following.source}, whose backups it reads; ${commandName('status')} names that archive. Cluster ${prefix} makes no backups now, and its own begin with ${commandName('promote')}; until then, run this command for cluster ${following.source}`,
+      `cluster ${prefix} is a standby of cluster ${following.source}, and makes no backups of its own until it is promoted; run this command for cluster ${following.source} instead`,
     );
   const isKnown = archives.some(({ name }) => name === (from ?? name));
   if (!isKnown && read !== undefined) await refuseWithoutKey({ prefix, backup }, read, from);

@@ -32,6 +32,6 @@ export async function expectSameEngine(
   if ((await listObjects(docker)).some(({ id }) => ids.includes(id))) return true;
   throw new UserError(
     `${engineText()} has neither the network nor a container that Terraform's state has for cluster ${prefix}; set DOCKER_HOST to ` +
-      "the engine of the stack's Docker provider. If it is that engine and they were removed, run terraform apply -refresh-only first",
+      "the engine of the stack's Docker provider. If the engine is right, and the network and the containers were removed, run terraform apply -refresh-only first",
   );
 }

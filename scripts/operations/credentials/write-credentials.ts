@@ -200,7 +200,7 @@ async function volumesOfRole({ prefix, containers }: Servers, role: string, engi
   return volumes.map((volume) => {
     if (image === undefined)
       throw new UserError(
-        `no server runs beside volume ${volume}: the volume is written with the image of a server on the same machine, and ${engine.name} has none; deploy the cluster, then run this again`,
+        `volume ${volume} cannot be written, because that needs the image of a server on the same machine, and ${engine.name} has no server; deploy the cluster, then run this again`,
       );
     return { volume, image };
   });

@@ -39,6 +39,6 @@ export async function confirmChange(settings: ClusterSettings, progress: Progres
   const answer = await ask(`${origin}Deploy this? [y/N] `, { output: process.stderr, interrupted: stays });
   if (/^y(es)?$/i.test(answer)) return;
   throw new UserError(
-    `${stays}. If the review shows a change that you did not intend, the last deploy may have had a setting in its environment. If this shell lacks a PGRAFT_ variable, put that setting into the context of cdktf.json`,
+    `${stays}. If the review shows a change that you did not intend, the last deploy may have had a PGRAFT_ variable that this shell lacks; put that setting into the context of cdktf.json`,
   );
 }

@@ -61,7 +61,7 @@ export async function findMissingInRestore(
   const beside = containers.find(({ container }) => docker.engineOf(container) === engine);
   if (beside?.image === undefined)
     throw new UserError(
-      `${engine.name} has no server whose image could read the backup: the drill restores the backup on that machine, with the image of the server there; deploy the cluster, then run the drill again`,
+      `the drill needs the image of a server on ${engine.name} to restore the backup there, and has found no such server; deploy the cluster, then run the drill again`,
     );
   const server = { image: beside.image, environment: [...(beside.environment ?? [])] };
   const archive = await chooseArchive(live, settings);

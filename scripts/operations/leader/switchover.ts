@@ -186,7 +186,7 @@ class Run {
     const { sql } = this.live;
     if (sql === undefined || from.endpoint === undefined) {
       throw new UserError(
-        `${from.container} cannot be asked: its port is not published, and this command has to connect to PostgreSQL there to begin the switchover; see ${commandName('status')}; nothing was changed`,
+        `the switchover needs a connection to PostgreSQL on ${from.container}, whose port is not published; see ${commandName('status')}; nothing was changed`,
       );
     }
     const question = { values: [to?.id ?? null], deadline: deadlines.call };

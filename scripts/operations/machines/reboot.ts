@@ -50,7 +50,7 @@ async function obstaclesOn(engine: Engine): Promise<string[]> {
 export async function expectNoShutdown(engine: Engine): Promise<void> {
   if (engine.machine === undefined || !/^pending$/m.test(await engine.shell(askForShutdown))) return;
   throw new UserError(
-    `${engine.name} is about to shut down, so no further server was touched; the command that you gave to maintain after -- seems to have ordered a reboot, and maintain cannot wait for such a reboot. When the machine is back, leave the reboot out of the command, and use --reboot, with which maintain reboots each machine itself and waits for it`,
+    `${engine.name} is about to shut down, so no further server was touched; your command after -- seems to have ordered a reboot, which maintain cannot wait for. When the machine is back, leave the reboot out of your command, and use --reboot, so that maintain reboots each machine itself and waits for it`,
   );
 }
 

@@ -37,7 +37,7 @@ export async function pushNewImage(wanted: Wanted, engine: Engine): Promise<void
     await engine.run(['image', 'rm', '--no-prune', wanted.image], { deadline: 60_000 });
     throw new UserError(
       `image ${wanted.image} is not in ${wanted.repository}, and ${engine.name} cannot push it: ${error.message}; ` +
-        'deploy with a login that may push, or first deploy a cluster with the same image that has such a login',
+        'deploy with a login that may push, or first let the deploy of another cluster, which has such a login, push the same image',
     );
   }
 }

@@ -75,7 +75,8 @@ export async function layersOf(image: string, engine: Engine): Promise<string> {
   const format = '{"architecture": {{json .Architecture}}, "layers": {{json .RootFS.Layers}}}';
   const found = inspected.safeParse(JSON.parse(await run(engine, ['image', 'inspect', '--format', format, image])));
   const own = await architectureOf(engine);
-  if (found.data?.architecture !== own) throw new UserError(`image ${image} is not one for ${own}`);
+  if (found.data?.architecture !== own)
+    throw new UserError(`image ${image} was not built for the processor architecture ${own}`);
   return found.data.layers.join();
 }
 

@@ -90,7 +90,7 @@ class Rotation {
     const { secrets } = this.live;
     if (secrets === undefined) {
       throw new UserError(
-        `the secrets of this cluster are neither here nor given by a server: its passwords and keys are not in this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
+        `the cluster's passwords and keys are not in this directory, and no running server has supplied them; run ${commandName('start')}, then run this again`,
       );
     }
     const view = await readExistingCluster(this.live);
@@ -205,7 +205,7 @@ function serversOf({ prefix, nodes, members }: ClusterView): readonly NodeView[]
   const problems = [...absent, ...silent];
   if (problems.length === 0) return nodes;
   throw new UserError(
-    `every server of ${prefix} has to answer, or it would not know the key afterwards: ${problems.join('; ')}; nothing was changed; ` +
-      'start or remove it, then run this again',
+    `every server of ${prefix} has to answer, because a server that does not would miss the new key: ${problems.join('; ')}; nothing was changed; ` +
+      'start or remove each of these servers, then run this again',
   );
 }

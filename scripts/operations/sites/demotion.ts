@@ -70,7 +70,7 @@ export class Source {
     const archive = await this.#archive();
     if (archive.name !== asker.archive)
       throw new UserError(
-        `cluster ${live.prefix} writes to archive ${archive.name}, and ${asker.target} follows ${asker.archive}; the standby cluster thus replays another archive, and would not get the newest commits. For cluster ${asker.target}, run ${commandName('follow')} first, which switches it to the archive in use, then promote it again`,
+        `cluster ${live.prefix} writes to archive ${archive.name}, but its standby cluster ${asker.target} follows ${asker.archive}, and so would not get the newest commits; run ${commandName('follow')} for cluster ${asker.target} to switch it to the archive in use, then promote it again`,
       );
     this.#before = { view, archive };
     if (primaryOf(view) !== undefined) await this.#expectDemotable(view);
@@ -261,7 +261,7 @@ export class Source {
     const [archive, ...others] = (await askArchives({ prefix, docker })).used;
     if (archive !== undefined && others.every(({ name }) => name === archive.name)) return archive;
     throw new UserError(
-      `the servers of cluster ${prefix} do not write to one archive: they have no backups, or use different archives, so a standby cluster cannot get all their commits; deploy that cluster with the setting backup`,
+      `the servers of cluster ${prefix} have no backups, or write to different archives, so a standby cluster cannot get all their commits; deploy cluster ${prefix} with the setting backup`,
     );
   }
 }

@@ -118,7 +118,7 @@ export async function unfence(live: Live, report: Report): Promise<string> {
   if (causes.length > 0)
     throw new UserError(
       `the fence is out of the store, but some servers might still be fenced, and then stay stopped: ` +
-        `${causes.join('; ')}. The other servers start. Run this again when they answer`,
+        `${causes.join('; ')}. The other servers start. Run this again when every server answers`,
     );
   await report.step(`cluster ${prefix} accepts writes`, async (progress) =>
     settle(openWatch(live, clock), clock, progress),

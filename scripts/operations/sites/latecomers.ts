@@ -37,7 +37,7 @@ export async function admitLatecomers({ cluster, site = {}, docker, report, with
   const absent = nodes.filter(({ id }) => silent.includes(id)).map(({ container }) => container);
   if (absent.length > 0)
     throw new UserError(
-      `${absent.join(', ')} took no part in the promotion, and does not answer; ${commandName('start')} adds it once it does. So bring that server back, then run that command`,
+      `${absent.join(', ')} took no part in the promotion, and does not answer; bring that server back, then run ${commandName('start')} to add it to the cluster`,
     );
   await withLive(async (live) => {
     const { sql, clock } = live;

@@ -100,8 +100,8 @@ export async function preparePlanned(target: Target, ask: AskSource): Promise<Pr
     );
   }
   throw new UserError(
-    `cluster ${following.source} is demoted by an earlier promotion of cluster ${cluster.prefix}, which has all of its WAL now. This promotion cannot tell whether that earlier one went on to accept writes. ` +
-      `If that promotion's servers were lost before they accepted a write, ${commandName('promote', '--force')} loses nothing`,
+    `cluster ${following.source} is demoted by an earlier promotion of cluster ${cluster.prefix}, and it is not known whether cluster ${cluster.prefix} accepted writes after that promotion. Cluster ${cluster.prefix} now has all the WAL of cluster ${following.source}. ` +
+      `If the servers of the earlier promotion were lost before they accepted a write, ${commandName('promote', '--force')} loses nothing`,
   );
 }
 

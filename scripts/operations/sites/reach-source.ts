@@ -43,7 +43,7 @@ export async function withSource<T>(
     const [answer] = (await Promise.race([once(child, 'message'), ended.then(() => [])])) as [Answer?];
     if (answer === undefined)
       throw new UserError(
-        `cluster ${prefix} cannot be reached, as the line before says; if its code is elsewhere, give that directory as --source-directory`,
+        `cluster ${prefix} cannot be reached (see the error above); if that cluster is deployed from another directory, give that directory as --source-directory`,
       );
     if ('error' in answer) throw new UserError(answer.error);
     return answer.value;

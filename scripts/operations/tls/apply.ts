@@ -164,7 +164,7 @@ export async function adoptTls(declared: ClusterSettings, docker: Docker): Promi
   if (state === undefined || stageOf(state) <= declaredStage(tls)) return;
   const settings = state.clients === 'require' ? 'tls and requireTls' : 'tls';
   throw new UserError(
-    `nothing was taken over into the Terraform state of this directory, because the next deploy would turn off TLS settings that the servers have and your settings lack: cluster ${prefix} runs with ${settings}; declare that in your settings, then run this again`,
+    `nothing was taken over into the Terraform state, because the next deploy would turn off or weaken TLS: cluster ${prefix} runs with ${settings}; declare that in your settings, then run this again`,
   );
 }
 

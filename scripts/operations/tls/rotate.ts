@@ -61,7 +61,7 @@ export async function rotateTls(
   if (newAuthority && missed.length > 0) {
     const fix = `see ${commandName('status')}`;
     throw new UserError(
-      `nothing was changed: a new CA has to reach ${missed.join(', ')}, too; ${fix} for what is stopped or does not answer, bring that back, then run this again`,
+      `nothing was changed: a new CA has to reach ${missed.join(', ')}, too; bring back what is stopped or does not answer (${fix}), then run this again`,
     );
   }
   const order = { prefix, names: namesOf(firstIn(present.certificate)), signer: newAuthority ? undefined : signer };

@@ -95,7 +95,7 @@ export async function expectUpgradable(cluster: HookCluster, live: Live, report:
     const pause = conversion + history.seconds;
     if (pause > maxPauseOf(cluster))
       throw new UserError(
-        `by its rehearsal it pauses the cluster for about ${pause} s, and maxUpgradePause is ${maxPauseOf(cluster)}; raise that to accept the pause${historyAdvice(history)}`,
+        `its rehearsal shows that it would pause the cluster for about ${pause} s, and maxUpgradePause is ${maxPauseOf(cluster)}; raise that setting to accept the pause${historyAdvice(history)}`,
       );
     report.note(`by the rehearsal, reads and writes will pause for about ${pause} s`);
   } catch (error) {

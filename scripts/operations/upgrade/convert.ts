@@ -141,9 +141,9 @@ async function recover(cause: string, live: Live, report: Report): Promise<void>
   const settle = async () => settleUpgrade(prefix, await answeringObjects(prefix, docker), { docker, report });
   await settle().catch((error: unknown) => {
     throw new UserError(
-      `the upgrade was interrupted: ${cause}. The servers return to PostgreSQL ${oldestVersion} by themselves, unless the upgrade had reached its last step. ` +
+      `the upgrade was interrupted: ${cause}. This deploy could neither finish nor undo it: ${messageOf(error)}. The servers return to PostgreSQL ${oldestVersion} by themselves, unless the upgrade had reached its last step. ` +
         `In that case ${commandName('status')} may say that a server "is ready for PostgreSQL ${newestVersion}", and that server stays stopped until you deploy again; ` +
-        `the next deploy then finishes or undoes the upgrade. This deploy has tried to finish or undo it, and has failed: ${messageOf(error)}`,
+        `the next deploy then finishes or undoes the upgrade`,
     );
   });
   if ((await readDataVersion(prefix, docker)) !== newestVersion)

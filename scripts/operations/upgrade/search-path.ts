@@ -42,7 +42,7 @@ export async function findIndexRefusals(query: Query, report: Pick<Report, 'note
           report.note(`warning: whether its indexes can be rebuilt is not known for ${table}`);
         else
           throw new UserError(
-            `the indexes could not be tried on ${table}; ANALYZE must work there, because the deploy uses it to check that the table's indexes can be rebuilt after the upgrade. Fix that error, then deploy again`,
+            `ANALYZE has failed on ${table}, and the deploy needs it to check that the table's indexes can be rebuilt after the upgrade; fix that error, then deploy again`,
           );
       });
   });

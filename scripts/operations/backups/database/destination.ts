@@ -77,7 +77,7 @@ export async function findOwner(primary: Session, database: string, name: string
   );
   if (login !== undefined) return { name, ...login };
   throw new UserError(
-    `--database ${shownName(database)}: a copy is loaded as its owner, ${shownName(name)}, and no such role or inheriting member of it can log in without being a superuser; ` +
-      `declare such an owner, or restore the whole cluster with ${commandName('restore', '--as')}`,
+    `--database ${shownName(database)}: the copy has to be loaded by the database's owner, ${shownName(name)}, or by an inheriting member of that role, and none of them can log in without being a superuser; ` +
+      `declare an owner that can log in and is not a superuser, or restore the whole cluster with ${commandName('restore', '--as')}`,
   );
 }

@@ -133,7 +133,7 @@ export async function findFormerDatabase(server: Session, name: string): Promise
   if (found !== undefined) return found;
   const names = all.map((database) => shownName(database.name)).join(', ');
   throw new UserError(
-    `--database ${shownName(name)}: there was none at that time, only ${names}; correct it or --to: give one of these names, or a time at which that database existed`,
+    `--database ${shownName(name)}: there was no such database at that time, only ${names}; give one of these names, or set --to to a time at which the database existed`,
   );
 }
 

@@ -79,7 +79,9 @@ describe('readContainers', () => {
   });
 
   it('says so when docker answers in another form', () => {
-    expect(() => readContainers(inspected({ State: {} }), networks)).toThrow('in a form we do not know');
+    expect(() => readContainers(inspected({ State: {} }), networks)).toThrow(
+      'cannot read the answer of docker inspect',
+    );
   });
 });
 

@@ -24,7 +24,7 @@ describe("a role's password", () => {
 
   it('is gone for a locked role, and the refusal says so', () => {
     const logins = new Map([['shop', { mayLogIn: false, hasCertificate: false, password: undefined }]]);
-    expect(() => expectLogin('shop', logins)).toThrow(/login: false has removed its password.*login: true/);
+    expect(() => expectLogin('shop', logins)).toThrow(/login: false has no password.*login: true/);
   });
 
   it('keeps the formula on which deployed roles depend', () => {
@@ -53,7 +53,7 @@ describe('the database of a URL', () => {
     [undefined, 'role c has 2 databases: a, b; choose one with --database'],
     [
       'closed',
-      'role c may not connect to database closed; if it only needs to connect, have the owner run GRANT CONNECT',
+      "role c may not connect to database closed; if the role only needs to connect, have the database's owner run GRANT CONNECT",
     ],
     ['typo', 'there is no database typo'],
   ])('is refused for --database %s', (wanted, message) => {

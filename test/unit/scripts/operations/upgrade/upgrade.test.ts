@@ -147,7 +147,7 @@ describe('an upgrade stops no server', () => {
     [
       'a rehearsed pause that is too long',
       ({ world }) => (world.rehearse = () => '600000'),
-      'raise that to accept the pause',
+      'raise that setting to accept the pause',
     ],
     [
       'a verification that is not complete',
