@@ -1,5 +1,4 @@
 /** Creates a new cluster from a backup. The source cluster is left unchanged. */
-import { commandName } from '../../../base/commands.mjs';
 import { portsInside } from '../../../cluster/endpoints.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
