@@ -7,6 +7,7 @@
  * Only a shell is needed, so this works with the images of all releases. Writers hold the cluster's lock.
  */
 import * as z from 'zod';
+import { commandName } from '../../base/commands.mjs';
 import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
 import { orUndefined, UserError } from '../lib/errors.js';
@@ -129,7 +130,7 @@ function valueOf<T>({ name, schema }: RecordKind<T>, newest: ReadonlyMap<string,
   const parsed = schema.safeParse(newest.get(name)?.value);
   if (parsed.success) return parsed.data;
   throw new UserError(
-    `${recordFile(name)} on the servers has a format that this version of pgraft-cluster cannot read; use the version that the status names`,
+    `${recordFile(name)} on the servers has a format that this version of pgraft-cluster cannot read; ${commandName('status')} shows the cluster's version: install that version of pgraft-cluster, then run this again`,
   );
 }
 

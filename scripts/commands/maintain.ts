@@ -143,7 +143,9 @@ function readArguments(): Flags & { readonly node: string | undefined; readonly 
 async function expectProgram(program: string | undefined): Promise<void> {
   if (program === undefined) return;
   if (program.startsWith('-'))
-    throw new UserError(`unknown option "${program}"; put a command after the server and --`);
+    throw new UserError(
+      `unknown option "${program}"; to run a program during the maintenance, write it after --, as in: ${commandName('maintain', '<server>', '--', '<program>')}`,
+    );
   const output = await $({ input: '' })`command -v ${program}`;
   if (output.exitCode !== 0)
     throw new UserError(`there is no program "${program}" on this machine; nothing was changed`);

@@ -37,8 +37,8 @@ export async function run(): Promise<number> {
     const { state, image, missed } = await rotateTls(prefix, { newAuthority }, { docker, clock, report });
     if (missed.length > 0) {
       throw new UserError(
-        `the new certificate has reached all but ${missed.join(', ')}, where the former one stays in use; ` +
-          `bring back what is stopped or does not answer, then run ${commandName('start')} to send it the new certificate`,
+        `the new certificate has reached all servers and poolers except ${missed.join(', ')}, where the former certificate stays in use; ` +
+          `once all machines answer, run ${commandName('start')}, which starts what is stopped and sends the new certificate there`,
       );
     }
     // also without --new-ca, which may have been interrupted

@@ -267,7 +267,8 @@ async function serverEndpoints(
   const usable = containers.filter(({ node }) => !avoided.includes(node));
   if (wanted.report && usable.length === 0)
     throw new UserError(
-      `cluster ${live.prefix} has no report replica that can be asked; name one in reportReplicas, or see ${commandName('status')}`,
+      `--report needs a report replica (a standby for long queries), and none was found in cluster ${live.prefix}; ` +
+        `add a server's number to the setting reportReplicas, and deploy. If you have deployed one, ${commandName('status')} shows its state`,
     );
   const servers = takesSeveralHosts(driver) ? usable : [await serverNow(usable, live, wanted)];
   return servers.flatMap(({ container, postgres }) => {

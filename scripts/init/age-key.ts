@@ -46,6 +46,6 @@ async function publicKeysOf(text: string): Promise<readonly string[]> {
   const found = await Promise.all(keys.map(async (key) => identityToRecipient(key))).catch(() => []);
   if (found.length > 0) return recipientList.parse(found);
   throw new UserError(
-    `${keyFile} has no private X25519 key of age that can be read; give its public key as --recipients, or move the file away`,
+    `${keyFile} has no private X25519 key of age that can be read; run init again with --recipients <your public age key>, or move the file away so that init makes a new key pair`,
   );
 }

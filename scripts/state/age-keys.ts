@@ -26,7 +26,9 @@ export function readPrivateKeys(): PrivateKey[] {
 
 function keysInFile(path: string): PrivateKey[] {
   if (/AGE-SECRET-KEY-/i.test(path))
-    throw new UserError(`${fileVariable} has a key instead of the path of a file; give that as ${keyVariable}`);
+    throw new UserError(
+      `${fileVariable} has a key instead of the path of a file; unset it, and set ${keyVariable} to the key`,
+    );
   const origin = `${fileVariable} = "${path}"`;
   // no shell expands it in .env
   const text = readKeyFile(resolve(projectDirectory, path.replace(/^~(?=\/)/, homedir)), origin);

@@ -55,7 +55,7 @@ export async function printStatus(shown: Shown, { json = false, short = false }:
 export async function watchStatus(shown: Shown, { short = false }: Pick<Form, 'short'> = {}): Promise<number> {
   if (!process.stdout.isTTY) {
     throw new UserError(
-      `--watch needs a terminal; in a script call ${commandName('status')} again and again, or with -- --json`,
+      `--watch needs a terminal; in a script call ${commandName('status')} again and again, or ${commandName('status', '--json')} for output that a program can read`,
     );
   }
   const paint = paintFor(process.stdout);

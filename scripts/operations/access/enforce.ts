@@ -54,6 +54,6 @@ async function endRefusedSessions({ policy, origin }: AppliedAccess, live: Live,
   for (const sessions of describeSessions(ended)) report.note(`✓ ended ${sessions}`);
   if (problems.length > 0)
     throw new UserError(
-      `the access rules no longer admit some addresses, but sessions from those addresses may be left open: ${problems.join('; ')}; then deploy again`,
+      `the access rules no longer admit some addresses, but sessions from those addresses may still be open (${problems.join('; ')}); fix that, then deploy again to end those sessions`,
     );
 }

@@ -60,7 +60,7 @@ export async function locateArchive(
   const { backups, problem } = isMoved ? atDeclared : atRecorded;
   if (backups === undefined)
     throw new UserError(
-      `archive ${recorded.name} is in neither store.\nbackups.json names ${before}: ${problem}\nThe setting backup names ${now}: ${atDeclared.problem}`,
+      `archive ${recorded.name} cannot be read from either of two backup stores; fix the problem of the store that should have it, then run this again.\nbackups.json names ${before}: ${problem}\nThe setting backup names ${now}: ${atDeclared.problem}`,
     );
   if (problem !== undefined) report.note(`archive ${recorded.name} is not in ${now} either: ${atDeclared.problem}`);
   if (isMoved)

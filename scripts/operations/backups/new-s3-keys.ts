@@ -38,7 +38,9 @@ export async function sendNewS3Keys(live: Live, report: Report): Promise<void> {
     const inUse = currentArchive(prefix);
     const next = inUse && withCurrentKeys(inUse, backup.s3);
     if (next === undefined || next === inUse)
-      throw new UserError(`a change of the backup store was interrupted; finish it with ${commandName('start')}`);
+      throw new UserError(
+        `the S3 keys were not replaced, because an earlier change of the backup store was interrupted; finish that change with ${commandName('start')}, then run this again`,
+      );
     await tryNewS3Keys(inUse, next, containers, docker);
     keepArchive(prefix, next);
     return next;

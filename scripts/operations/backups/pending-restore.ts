@@ -36,9 +36,9 @@ export async function pendingRestore(cluster: HookCluster, docker: Docker): Prom
 export function expectNoRestore(cluster: HookCluster): void {
   if (requestedRestore(cluster) === undefined) return;
   throw new UserError(
-    'a restore is requested, but a volume has traces of a cluster, so nothing is restored, and no empty cluster is created either; ' +
-      `look at docker volume ls --filter label=${clusterLabel}=${cluster.prefix}${cluster.machines ? ' on each machine' : ''}, ` +
-      `remove the volumes whose data you no longer need, then deploy again`,
+    'a restore is requested, but a volume of this cluster has or once had data, so nothing is restored, and no empty cluster is created either; ' +
+      `list the volumes with docker volume ls --filter label=${clusterLabel}=${cluster.prefix}${cluster.machines ? ' on each machine' : ''}, ` +
+      `remove those whose data you no longer need, then deploy again`,
   );
 }
 

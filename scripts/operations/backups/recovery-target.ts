@@ -36,7 +36,10 @@ export function parseRecoveryTarget(text: string, present = thisMachine()): Reco
   }
   if (!/^\d{4}-|^\d{1,2}:\d{2}/.test(given) && !informalTime.test(given)) return parseRestorePoint(given);
   const form = `write it as ${timeExample}, followed by a zone such as UTC, +01 or Europe/Berlin unless it is local time. ${orRestorePoint}`;
-  if (/^now$/i.test(given)) throw new UserError(`"${given}" is not archived yet; write latest for the newest moment`);
+  if (/^now$/i.test(given))
+    throw new UserError(
+      `"${given}" cannot be restored, because the backups always lag behind the present; write latest for the newest moment that they have`,
+    );
   if (/\sago$/i.test(given))
     throw new UserError(
       `"${given}" is no exact time; write a number of seconds, minutes, hours, days or weeks, as in "90 minutes ago"`,

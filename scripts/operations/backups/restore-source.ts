@@ -35,7 +35,7 @@ export async function findSource(
   expectNoDrops(cluster);
   if (readArchives(prefix).length === 0 && readPrivateKeys().length === 0)
     throw new UserError(
-      `the backups of cluster ${prefix} cannot be read without their key; ${givePrivateKey}, or put your copy of backups.json at ${archivesPath(prefix)}` +
+      `the backups of cluster ${prefix} cannot be read without their key; ${givePrivateKey} (an age key whose public key is in backup.recipients), or put your copy of backups.json at ${archivesPath(prefix)}` +
         (cluster.restoreFrom === undefined
           ? `, or give the restore up with ${commandName('destroy')}`
           : ". To begin with an empty database, replace restoreFrom with beginEmpty: '<date and reason>', with a value that is new"),
