@@ -219,7 +219,7 @@ export async function undoPromotion(live: Live, place: SourcePlace): Promise<str
     const answer = await askState(docker, container);
     if (!answer.asked)
       throw new UserError(
-        `nothing was undone: every server of cluster ${prefix} has to answer, and ${container} does not: ${answer.problem}`,
+        `nothing was undone: every server of cluster ${prefix} has to answer, and ${container} does not: ${answer.problem}; bring that server back, then run this again`,
       );
     if (answer.state.site === 'promoting' || answer.state.formation !== 'none') throw tooLate;
   }

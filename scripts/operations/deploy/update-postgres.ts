@@ -1,5 +1,4 @@
 /** Finds a newer minor release of PostgreSQL and requests it for the next deploy. */
-import { commandName } from '../../../base/commands.mjs';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { oldestVersion } from '../../../cluster/postgres-version.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
@@ -53,7 +52,7 @@ async function imageForLookup(settings: ClusterSettings, docker: Engines): Promi
   }
   const lack = images.length === 1 ? `no ${built}` : `neither ${built} nor ${baseImage}`;
   throw new UserError(
-    `Docker has ${lack}: ${commandName('start')} makes ${images.length === 1 ? 'it' : 'them'}, with the newest release; nothing was changed`,
+    `this command needs an image in which to look up the newest release of PostgreSQL, and Docker has ${lack}; nothing was changed; deploy the cluster, so that Docker gets the servers' image, then run this again`,
   );
 }
 

@@ -153,8 +153,8 @@ function isOfThisHost(holder: Holder | undefined): holder is Holder {
 function heldByOther(prefix: string, { engine, holder }: Held): UserError {
   if (holder === undefined) {
     return new UserError(
-      `${engine.name} has a container ${lockName(prefix)}, which is the name of the lock of cluster ${prefix}: nothing was changed; ` +
-        `if it is not another operator's, run: ${dockerOn(engine)} rm --force ${lockName(prefix)}`,
+      `cluster ${prefix} is locked by the container ${lockName(prefix)} on ${engine.name}, and it is not known who started that container: nothing was changed; ` +
+        `if no other deploy or command is changing the cluster, run: ${dockerOn(engine)} rm --force ${lockName(prefix)}`,
     );
   }
   const { what, user, host, owner } = holder;

@@ -79,7 +79,7 @@ async function request(container: string, { docker }: Live, inPlace: boolean): P
   if (outcome.ok) return;
   if (inPlace && outcome.code === 'unsupported') {
     throw new UserError(
-      `${container} runs an older image, which does not support --in-place; nothing was changed: make room on its disk instead`,
+      `${container} runs an older image, which does not support --in-place; nothing was changed; make room on its disk for a new copy beside the old data, then run this again without --in-place`,
     );
   }
   const doubt = isUnanswered(outcome) ? `; ${commandName('status')} tells whether the copy has begun` : '';

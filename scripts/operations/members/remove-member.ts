@@ -104,8 +104,8 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
     if (!staysStopped(stopped.length > 0)) return notYetIn(now, reason, idle ? otherMembers(now, id) : []);
     const names = stopped.map((node) => node.container).join(', ');
     throw new UserError(
-      `${container} cannot leave: ${reason}; it was not removed and keeps running. Nobody has started ${names} meanwhile: do so ` +
-        `with docker start (${commandName('start')} does it, and then deploys), and deploy again`,
+      `${container} cannot leave: ${reason}; it was not removed and keeps running. Nobody has started ${names} meanwhile, ` +
+        `and a majority of the other servers has to run; start each with docker start or ${commandName('start')}, then deploy again`,
     );
   }
 

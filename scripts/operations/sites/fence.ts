@@ -137,7 +137,7 @@ async function withdrawFence(live: Live): Promise<void> {
   const [container] = answering;
   if (container === undefined || archives.size === 0)
     throw new UserError(
-      `nothing was changed: no running server of cluster ${prefix} names an archive in S3, where a fence would be; see ${commandName('status')}`,
+      `nothing was changed: a fence is a file beside the cluster's backups in S3, and no running server of cluster ${prefix} has reported that it backs up to S3; if ${commandName('status')} shows servers that are stopped or do not answer, bring them back, then run this again`,
     );
   for (const archive of archives.values())
     await putBeside(archive, new Map([[`${archive.name}.fenced`, '\n']]), { container, docker });

@@ -32,7 +32,7 @@ export async function sendFollowersS3Keys({ cluster, site }: RecordedStandby, li
   await listArchive({ archive, prefix, server: cluster.server, end: noCancellation.end }).catch((error: unknown) => {
     if (!isRefusal(error)) throw error;
     throw new UserError(
-      `the servers keep their S3 keys, because those of the environment or .env failed: ${error.message}`,
+      `the servers keep their S3 keys, because the archive could not be read with the new keys from the environment or .env: ${error.message}. Once that is fixed, run this again`,
     );
   });
   const following = { ...site.following, archive };
@@ -58,7 +58,9 @@ async function delayOf(container: string, docker: Docker): Promise<number> {
 async function expectReading(container: string, docker: Docker, report: Report): Promise<void> {
   const { code, problem = '', replayed } = (await pollSource(container, 'poll', docker)) ?? {};
   if (code === 'store-unread')
-    throw new UserError(`${container} has the new keys, but ${problem}; fix that, or run this with the former keys`);
+    throw new UserError(
+      `${container} has the new keys, but ${problem}; fix that, or go back to the former keys: put them into the environment or .env, and run this again`,
+    );
   if (replayed === undefined)
     report.note(
       `warning: ${container} has the new keys, but serves no reads, so it has not tried them; see ${commandName('status')}`,

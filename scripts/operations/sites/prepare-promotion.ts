@@ -101,7 +101,7 @@ export async function preparePlanned(target: Target, ask: AskSource): Promise<Pr
   }
   throw new UserError(
     `cluster ${following.source} is demoted by an earlier promotion of cluster ${cluster.prefix}, and it is not known whether cluster ${cluster.prefix} accepted writes after that promotion. Cluster ${cluster.prefix} now has all the WAL of cluster ${following.source}. ` +
-      `If the servers of the earlier promotion were lost before they accepted a write, ${commandName('promote', '--force')} loses nothing`,
+      `If the servers of the earlier promotion were lost before they accepted a write, ${commandName('promote', '--force')} loses nothing. If they did accept writes, that command promotes the cluster without those writes`,
   );
 }
 

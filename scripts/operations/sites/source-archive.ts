@@ -136,7 +136,7 @@ function expectLibraries({ server, standbyOf }: Standby, { source }: Pick<Archiv
   }).flatMap(([setting, names]) => (names.length === 0 ? [] : [`${names.join(', ')} to ${setting}`]));
   if (missing.length > 0)
     throw new UserError(
-      `the data of cluster ${standbyOf.cluster} may need what this cluster lacks; add ${missing.join(' and ')}, and deploy${doubt}`,
+      `cluster ${standbyOf.cluster} was deployed with packages or libraries that this cluster lacks, and its data may need them; add ${missing.join(' and ')}, and deploy${doubt}`,
     );
 }
 

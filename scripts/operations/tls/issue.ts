@@ -115,6 +115,6 @@ function alternativeName(name: string): { type: 'dns' | 'ip'; value: string } {
 function unusableAuthority(prefix: string, cause: string): UserError {
   return new UserError(
     `no certificate was issued: ${cause}; replace the CA with ${commandName('rotate-tls', '--new-ca')}. ` +
-      `If no server has TLS, move ${tlsPath(prefix)} away and deploy again`,
+      `If no server uses TLS yet, move ${tlsPath(prefix)} away instead, and deploy again`,
   );
 }

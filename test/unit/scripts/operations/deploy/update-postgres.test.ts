@@ -47,7 +47,7 @@ describe('npm run update-postgres', () => {
   });
 
   it.each([
-    ['there is no image to look from', [], policy(older, newer), 'npm start makes them'],
+    ['there is no image to look from', [], policy(older, newer), 'nothing was changed; deploy the cluster'],
     [
       "Debian's packages cannot be reached",
       [built],
