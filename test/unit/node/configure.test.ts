@@ -131,7 +131,7 @@ describe('pgraft-node secret', () => {
   });
 
   it('says what to do when there is none yet, or no such secret', () => {
-    expect(node.command(['secret', 'raft']).stderr).toContain('run pgraft-node configure');
+    expect(node.command(['secret', 'raft']).stderr).toContain('no raft secret yet; run npm start');
     expect(node.command(['secret', 'door']).stderr).toContain("unknown secret 'door'; use superuser");
   });
 });

@@ -66,7 +66,7 @@ describe('pgraft-node raft-key', () => {
     const refused = give(...after);
     expect(refused.status).toBe(1);
     expect(refused.stderr).toMatch(
-      /^pgraft-node: the key in use cannot be dropped.*; give the key in use and the new one.*\n$/,
+      /^pgraft-node: this server keeps its Raft keys.*; change the key with npm run rotate-key.*\n$/,
     );
     for (const key of [old, next, other]) expect(refused.stderr).not.toContain(key);
     expect(node.read(file)).toBe(text(...before));

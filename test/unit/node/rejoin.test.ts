@@ -149,6 +149,6 @@ describe('data of another cluster', () => {
     node.call('rm -rf "$data_dir" "$raft_dir"');
     const { status, stderr } = node.command(['initialize']);
     expect(status).toBe(1);
-    expect(stderr).toContain(`had data of the cluster with system identifier ${ownSystem}, and it is lost`);
+    expect(stderr).toContain(`had data of the cluster with system identifier ${ownSystem}, and that data is lost`);
   });
 });

@@ -218,7 +218,7 @@ describe('pgraft-node initialize and clone', () => {
   });
 
   it('refuse when there is data, or no secrets yet', () => {
-    expect(node.command(['initialize']).stderr).toContain('run pgraft-node configure first');
+    expect(node.command(['initialize']).stderr).toContain('run npm start, which sends them');
     node.configure();
     node.wholeNode();
     expect(node.command(['initialize']).stderr).toContain('there is data');

@@ -104,7 +104,8 @@ is_primary() {
 
 expect_backup_server() {
   has_store || fail_as no-backups "this server has no backup settings; set backup, then deploy"
-  is_primary || fail "this server is not the primary, which makes the backups"
+  is_primary || fail "this server is not the primary, or does not accept writes, so it cannot work on the backups; \
+try again when npm run status shows a primary"
 }
 
 # open_archive: creates the stanza of a new archive, and fails if another one is missing. Creating it needs the lock that

@@ -14,9 +14,11 @@ command_store_passwords() {
   mapfile -t passwords
   has_store || fail_as no-backups "this server has no backup settings; set backup, then deploy"
   mapfile -t -O "${#passwords[@]}" passwords < <(own_passwords)
-  files="$(pgbackrest repo-ls 2>&1 </dev/null)" || fail "the passwords were not stored: $(store_problem "$files")"
+  files="$(pgbackrest repo-ls 2>&1 </dev/null)" ||
+    fail "the passwords of app and postgres were not stored: $(store_problem "$files")"
   # otherwise they would go to the mount point of a disk that is missing
-  grep -qx archive <<<"$files" || fail "the passwords were not stored: the backup store does not have the archive"
+  grep -qx archive <<<"$files" ||
+    fail "the passwords of app and postgres were not stored: the backup store does not have the archive"
   add_passwords "$files" "${passwords[@]}"
 }
 
@@ -34,7 +36,8 @@ add_passwords() {
       continue
     fi
     name+="-$(new_incarnation)"
-    output="$(put_password "$name" "$key" "$password")" || fail "the passwords were not stored: $(store_problem "$output")"
+    output="$(put_password "$name" "$key" "$password")" ||
+      fail "a password of app or postgres, or the cluster's CA, was not stored: $(store_problem "$output")"
     files+=$'\n'"$name"
   done
 }

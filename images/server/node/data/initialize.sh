@@ -9,7 +9,7 @@ command_initialize() {
 # request <what>: records how the main loop is to get data. Repeating a request is not an error.
 request() {
   local wanted="$1" present reason
-  is_configured || fail "this node has no secrets yet; run pgraft-node configure first"
+  is_configured || fail "this node has no secrets yet, or damaged ones; run npm start, which sends them"
   has_data && fail "there is data in $data_dir already; nothing was changed: remove the node's volume first if the data may go"
   reason="$(refusal)"
   [[ -z "$reason" ]] || fail "$reason"
@@ -21,7 +21,7 @@ request() {
     fail "this node was asked to '$present' already; let it finish, or remove its volume to start over"
   fi
   if [[ "$wanted" == initialize && -s "$system_identifier_file" ]]; then
-    fail "this volume had data of the cluster with system identifier $(read_line "$system_identifier_file"), and it is lost; clone it from another server, or remove the volume to begin a new cluster"
+    fail "this volume had data of the cluster with system identifier $(read_line "$system_identifier_file"), and that data is lost; clone it from another server, or remove the volume to begin a new cluster"
   fi
   durable_write "$request_file" "$wanted"$'\n'
 }

@@ -34,7 +34,8 @@ check_rotation_step() {
   local present
   present="$(read_line "${secret_files[raft_key]}")"
   if [[ " $* " != *" $present "* ]] || ! holds_secret raft_key "$1"; then
-    fail "the key in use cannot be dropped, nor a new key used, in a single step, or the other members could not authenticate this one; give the key in use and the new one, then the new one and the former, then the new one, each step to all members before the next"
+    fail "this server keeps its Raft keys, because the given keys skip a step of the rotation, and the other servers \
+might then reject this server; change the key with npm run rotate-key, which takes each step on all servers"
   fi
 }
 

@@ -47,7 +47,7 @@ archive_demoted() {
   done <"${histories[-1]}"
   clock
   (($1 >= 16#$target_timeline)) || push_last_wal "$target_timeline.history" $((now + 60000)) ||
-    fail "the history file $target_timeline.history could not be written to the backup store"
+    fail "the history file $target_timeline.history could not be written to the backup store; check the store"
   end="$(lsn_number "$3")"
   for ((position = $(lsn_number "$2") / bytes * bytes; position < end; position += bytes)); do
     name_in_history "$position"
@@ -63,7 +63,9 @@ archive_demoted() {
     for job in "${jobs[@]}"; do
       status=0
       wait "$job" || status=$?
-      ((status == 0 || status == 45)) || fail "the backup store does not take the last WAL, from ${names[0]} on"
+      ((status == 0 || status == 45)) ||
+        fail "not all WAL from segment ${names[0]} on could be written to the backup store, so the standby cluster may \
+lack the last commits; this server still has that WAL, and stays demoted: check the store"
     done
     names=("${names[@]:follow_processes}")
   done

@@ -8,17 +8,19 @@
 #   clone <host> <port>
 #   later          it is no founder, so it has no token, and copies the data of the primary
 promotion_join() {
-  local text
+  local text later="once the promoted cluster accepts writes, the promotion gives this server a copy of the data"
   text="$(cat)"
   [[ "$text" =~ ^[0-9a-f]+$'\n'[[:graph:]]+$'\n'[[:graph:]]+$'\n'(own|later|seed|clone) ]] || fail "the input of promotion join is not whole"
   case "${BASH_REMATCH[1]}" in
     own) [[ -e "$promotion_dir/seeded" ]] || fail "this server was to start the new timeline for all servers, but has not done so" ;;
     seed)
-      [[ -e "$promotion_dir/ended" && ! -e "$promotion_dir/global" ]] ||
-        fail "this server cannot take the new timeline from another server, because it has not finished its replay, or has started that timeline itself"
+      [[ -e "$promotion_dir/ended" ]] ||
+        fail "this server cannot take the new timeline from another server, because its replay has not finished; $later"
+      [[ ! -e "$promotion_dir/global" ]] ||
+        fail "this server has started a new timeline itself, so it cannot take that of another server; $later"
       # not by ${text##* }, whose time grows with the square of the seed's length
       sed -n '4s/^seed //p' <<<"$text" | base64 --decode | gzip --test ||
-        fail "the pg_control and WAL of the new timeline have arrived incomplete or damaged"
+        fail "the pg_control and WAL of the new timeline have arrived incomplete or damaged; $later"
       ;;
   esac
   make_private_directory "$promotion_dir"

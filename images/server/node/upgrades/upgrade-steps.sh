@@ -79,6 +79,7 @@ upgrade_archive() {
     name="${file##*/}" name="${name%.ready}"
     [[ -e "$file" && "$name" != *.partial ]] || continue
     clock
-    push_last_wal "$name" $((now + last_wal_ms)) || fail "the backup store does not take the last WAL, $name"
+    push_last_wal "$name" $((now + last_wal_ms)) ||
+      fail "the WAL file $name could not be written to the backup store"
   done
 }

@@ -181,7 +181,7 @@ command_secret() {
     superuser | replication | application) path="${secret_files[${1}_password]}" ;;
     *) fail_as unsupported "unknown secret '$1'; use superuser, replication, application, raft, backup or tls" ;;
   esac
-  [[ -s "$path" ]] || fail "this node has no $1 secret yet; run pgraft-node configure"
+  [[ -s "$path" ]] || fail "this node has no $1 secret yet; run npm start, which sends the secrets"
   if [[ "$1" == raft ]]; then
     cat "$path" # two lines while the key is changed
   else
