@@ -21,6 +21,7 @@ import {
   UnreachableError,
   type DockerOutcome,
 } from './docker-errors.js';
+import { nodeErrorIn } from './node-error.js';
 import { loginCommand } from './ssh-command.js';
 import { runArguments, type TemporaryContainer } from './temporary-container.js';
 import type { RunOptions, Transport } from './transport.js';
@@ -198,7 +199,7 @@ export class Engine {
       const status = await waitForExit(child);
       if (end.aborted) throw end.reason as InterruptedError;
       if (status === 0) return;
-      const own = errors.findLast((line) => line.startsWith('pgraft-node: '))?.slice('pgraft-node: '.length);
+      const own = nodeErrorIn(errors);
       if (own === undefined) await this.expectReachable();
       throw new UserError(own ?? (errors.join('; ') || `docker ended with status ${status}`));
     } finally {
