@@ -329,6 +329,7 @@ async function freePorts(settings: ClusterSettings, docker: Engines) {
     }
   }
   throw new UserError(
-    `no free ports were found above ${postgresPort}; say which with PGRAFT_POSTGRES_PORT and PGRAFT_RAFT_PORT`,
+    `no free ports were found for the restored cluster; its ports are those of the settings (postgresPort is ${postgresPort}) plus 100, 200 and so on up to 2000, and each of these sets has a port in use; ` +
+      'free one set, or set PGRAFT_POSTGRES_PORT and PGRAFT_RAFT_PORT so that the search begins at other ports',
   );
 }
