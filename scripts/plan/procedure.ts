@@ -221,7 +221,8 @@ function writesOf(parts: Parts, { first, voters, primary, up }: Facts): Writes {
   const leads = primary === undefined || going.some(({ id }) => id === primary.id);
   if (!leads && standby === '') return undisturbed;
   if (!leads) return { writes: standby, longestWait: gaps.standby.longest, interrupts: false };
-  const { words, longest } = voters.length === 2 ? gaps.switchoverOfTwo : gaps.switchover;
+  // Terraform may remove the leader last, when the only other voter is the one that stays
+  const { words, longest } = left < 2 ? gaps.switchoverOfTwo : gaps.switchover;
   const when =
     primary === undefined ? 'If leadership moves, writes wait once' : 'Writes wait once, when leadership moves';
   return {

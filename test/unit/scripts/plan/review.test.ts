@@ -143,6 +143,14 @@ const cases: readonly Case[] = [
     status: 3,
   },
   {
+    title: 'shrink from 3 to 1, away from the leader',
+    after: { ...deployed, nodes: 1 },
+    more: { shrinkBelowMajority: true },
+    situation: live(ledBy(3, 2)),
+    level: 'dangerous',
+    status: 3,
+  },
+  {
     title: 'shrink away from the leader',
     before: five,
     after: deployed,
