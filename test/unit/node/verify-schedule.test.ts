@@ -41,3 +41,24 @@ describe('a primary that returns after a failover has interrupted its verificati
     expect(poll('the backup failed', 'echo')).toBe('the backup failed');
   });
 });
+
+/** @returns the failure that the status shows after a pass has failed, when `is_primary` runs the given statement */
+function failedPass(isPrimary: string): string {
+  const script = `verify_archive() { fail 'what was read could not be recorded'; }
+    is_primary() { ${isPrimary}; }
+    verify_on_schedule >&2
+    [[ ! -e "$backup_failure_file" ]] || cat "$backup_failure_file"`;
+  const { status, stdout, stderr } = node.call(script, []);
+  expect(status, stderr).toBe(0);
+  return stdout.trim();
+}
+
+describe('a scheduled verification that fails', () => {
+  it('is a failure of the backups on a server that is still the primary', () => {
+    expect(failedPass('true')).toBe(interrupted);
+  });
+
+  it('leaves no failure on a server that has lost its role meanwhile, and may be elected again at once', () => {
+    expect(failedPass('false')).toBe('');
+  });
+});

@@ -109,6 +109,8 @@ verify_if_due() {
   verifier=$!
 }
 
+# verify_on_schedule: a pass that ends with the primary's role tells nothing about the backups. It is still due, so the
+# next primary goes on with it. That may be this server again within seconds, which must then not be unhealthy.
 verify_on_schedule() {
   local problem
   if problem="$(verify_archive due 2>&1)"; then
@@ -116,7 +118,7 @@ verify_on_schedule() {
   else
     problem="$(unverified_sentence "$problem")"
     note "$problem"
-    printf '%s\n' "$problem" >"$backup_failure_file"
+    ! is_primary || printf '%s\n' "$problem" >"$backup_failure_file"
   fi
 }
 
