@@ -1,4 +1,4 @@
-/** How long the everyday commands take beside those of the last release, and how much of that is Terraform's. */
+/** How long the everyday commands take beside those of 0.3.0, and how much of that is Terraform's. */
 import { containersOn, hostsSetting } from '../../test/hosts/operator.js';
 import { openRig, type Rig } from '../../test/hosts/rig.js';
 import { roundTrips } from '../../test/hosts/rig/round-trip.js';
@@ -10,7 +10,8 @@ import { recordSpans, secondsIn, terraformsOwn, type Span } from '../commands/sp
 import { inTurns, type Benchmark, type Series, type Tools } from '../kit.js';
 import { summarize } from '../statistics.js';
 
-const last = { version: '0.3.0', commit: '22943620' };
+/** The limits are goals that were set against this release, so it stays when a newer one appears. */
+const baseline = { version: '0.3.0', commit: '22943620' };
 /** Milliseconds for one command. */
 const deadline = 10 * 60_000;
 /** Milliseconds between the operator and each host, there and back. */
@@ -39,7 +40,7 @@ interface Sample {
 
 export const commands: Benchmark = {
   name: 'commands',
-  about: `an idle start on this machine, and status and a deploy of work_mem on test hosts ${roundTrip} ms away, in turns with ${last.version}`,
+  about: `an idle start on this machine, and status and a deploy of work_mem on test hosts ${roundTrip} ms away, in turns with ${baseline.version}`,
   runs: 5,
   cases: cases.map(({ name }) => name),
   async measure(tools) {
@@ -63,8 +64,8 @@ async function measureCases(chosen: readonly Case[], tools: Tools, rig?: Rig): P
   try {
     sides.push({ label: 'this checkout', project: await ClusterProject.open(context, '-own'), rig });
     const released = await ClusterProject.open(context, '-released');
-    sides.push({ label: last.version, project: released, rig });
-    await released.checkOut(last.commit);
+    sides.push({ label: baseline.version, project: released, rig });
+    await released.checkOut(baseline.commit);
     const images = sides.map(({ project }) => buildImageOf(project.directory));
     await Promise.all(rig?.hosts.map(async (host) => host.load(...images)) ?? []);
     // neither may still be deploying when the other's failure closes the projects
@@ -113,7 +114,12 @@ async function measureCase({ name, limit }: Case, sides: readonly Side[], { runs
   ];
   return [
     ...times,
-    { what: `${name}: this checkout over ${last.version}, of the medians`, unit: '×', limit, values: [own / released] },
+    {
+      what: `${name}: this checkout over ${baseline.version}, of the medians`,
+      unit: '×',
+      limit,
+      values: [own / released],
+    },
     ...(name === 'status' ? [] : shares),
     ...ofBoth('docker processes', 'count', ({ spans }) => spans.filter(({ kind }) => kind === 'docker').length),
   ];

@@ -10,7 +10,7 @@ import { tpsIn } from '../pooled-cluster.js';
 import { comparePools } from '../release-pools.js';
 import { summarize } from '../statistics.js';
 
-const last = { version: '0.3.0', commit: '22943620' };
+const last = { version: '0.4.0', commit: '242d6835' };
 const least = 0.97;
 const clients = 8;
 /** At the size 1. The seconds are those of each turn. */

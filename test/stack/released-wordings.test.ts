@@ -53,6 +53,7 @@ describe.each(releases)('the images of release %s', (release) => {
 describe.each([
   ['release f393f428', ['f393f428']],
   ['release 22943620', ['22943620']],
+  ['release 242d6835', ['242d6835']],
   ['today', []],
 ])('the programs in C of %s', (_, revision) => {
   it.each([

@@ -114,7 +114,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: [
       ...inside(
         'cluster',
-        'former-program upgrade-aged upgrade-coded upgrade-construct upgrade-declared upgrade-exporter upgrade-hints upgrade-versioned',
+        'former-program upgrade-aged upgrade-bundled upgrade-coded upgrade-construct upgrade-declared upgrade-exporter upgrade-hints upgrade-versioned',
       ),
       'extension/node/pg-upgrade',
       'extension/restore/released',

@@ -20,6 +20,7 @@ const closedArchive = {
 const releases = [
   ['1c339b6', 'image', [closedArchive]],
   ['22943620', 'images/server', [{ ...closedArchive, continues: null }]],
+  ['242d6835', 'images/server', [{ ...closedArchive, continues: null }]],
 ] as const;
 
 describe.each(releases)('an archive and a backups.json of %s, without the cluster,', (released, folder, keys) => {

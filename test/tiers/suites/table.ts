@@ -70,7 +70,7 @@ export const suites: readonly Suite[] = [
       ...inside('cluster', 'disaster/released-archive former-program'),
       ...inside('cluster', 'upgrade-coded upgrade-construct upgrade-declared upgrade-exporter upgrade-versioned'),
       ...inside('faults', 'mixed-pause mixed-versions'),
-      'cluster/upgrade-whole',
+      ...inside('cluster', 'upgrade-bundled upgrade-whole'),
       'extension/restore/released',
       'hosts/upgrade',
     ],

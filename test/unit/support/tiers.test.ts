@@ -10,7 +10,7 @@ const tests = join(import.meta.dirname, '..', '..');
 const parts = Object.values(nightly);
 const page = readFileSync(join(tests, '..', 'docs', 'internals', 'testing.md'), 'utf8');
 /** The commits of the releases that are frozen under their version, and have no tag. */
-const untagged: Readonly<Record<string, string>> = { '0.2.0': 'f393f428', '0.3.0': '22943620' };
+const untagged: Readonly<Record<string, string>> = { '0.2.0': 'f393f428', '0.3.0': '22943620', '0.4.0': '242d6835' };
 
 describe('the tiers', () => {
   it('have every test file once', () => {
