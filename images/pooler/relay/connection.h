@@ -49,6 +49,8 @@ struct Connection
 	bool client_ended; /* end of file was read */
 	bool settled;	   /* it can no longer move to another server */
 	bool outdated;	   /* a drain waits for it even on a target */
+	bool kept;		   /* see set_kept() */
+	bool dismissed;	   /* it is kept, and PgBouncer has the order to disconnect its client */
 	bool asks_for_tls; /* a peer has yet to answer the SSLRequest */
 	uv_connect_t connect;
 	Tls *tls; /* with the server; owned, and freed when that end has closed; NULL: plain text */

@@ -21,6 +21,7 @@
 
 static TAILQ_HEAD(, Connection) queues[N_STATES];
 static unsigned long awaited_drain; /* 0: none */
+static bool dismisses;				/* see set_dismissal() */
 static uv_timer_t retry;
 static uv_timer_t watch;
 
@@ -78,6 +79,15 @@ report_backends(const Server *server, const char *pipe)
 	close(answer);
 }
 
+/* A kept connection whose client may stay can last for ever, so no drain waits for it. */
+static bool
+is_awaited(const Connection *connection)
+{
+	if (connection->kept)
+		return connection->dismissed;
+	return (connection->outdated || !is_target(connection->server)) && is_pooled(connection);
+}
+
 static bool
 has_client_off_target(State state)
 {
@@ -85,7 +95,7 @@ has_client_off_target(State state)
 
 	TAILQ_FOREACH(connection, &queues[state], link)
 	{
-		if ((connection->outdated || !is_target(connection->server)) && is_pooled(connection))
+		if (is_awaited(connection))
 			return true;
 	}
 	return false;
@@ -116,6 +126,51 @@ outdate_connections(void)
 	TAILQ_FOREACH(connection, &queues[OPEN], link)
 	{
 		connection->outdated = true;
+		if (connection->kept)
+			order_bouncer("outdated", startup_key(&connection->reply));
+	}
+}
+
+/* --- kept connections --- */
+
+static void
+update_dismissal(Connection *connection)
+{
+	bool dismissed = connection->kept && dismisses && !is_target(connection->server);
+
+	if (dismissed != connection->dismissed)
+		order_bouncer(dismissed ? "leave" : "stay", startup_key(&connection->reply));
+	connection->dismissed = dismissed;
+}
+
+void
+set_kept(uint64_t key, bool kept)
+{
+	Connection *connection;
+
+	TAILQ_FOREACH(connection, &queues[OPEN], link)
+	{
+		if (startup_key(&connection->reply) == key)
+			break;
+	}
+	if (connection == NULL)
+		return;
+	connection->kept = kept;
+	if (kept && connection->outdated)
+		order_bouncer("outdated", key);
+	update_dismissal(connection);
+	check_drained();
+}
+
+void
+set_dismissal(bool on)
+{
+	Connection *connection;
+
+	dismisses = on;
+	TAILQ_FOREACH(connection, &queues[OPEN], link)
+	{
+		update_dismissal(connection);
 	}
 }
 

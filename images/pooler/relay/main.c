@@ -9,6 +9,7 @@
  *
  * Reads commands from standard input, one a line, and exits at its end.
  *	 lead [<server>...]		new connections go to these, round robin; without a server they wait
+ *	 hold					like "lead" without a server, but all kept connections must end (first form only)
  *	 cut <server>...		close the connections to these
  *	 backends <server> <pipe>	write the process ids of the pooled sessions on that server to a named pipe
  *	 outdate				like the last "lead", but the open connections count as ones to another server
@@ -18,9 +19,13 @@
  *	 allow <range>			add a CIDR range to the next list of the clients' addresses
  *	 restrict				admit only the clients in that list, and close the connections of others (second form only)
  *	 verify [<name>]		their certificates must have that name; without one, the name of each server
+ *	 kept <key>, shared <key>	from PgBouncer: that connection now stays with one client, or no longer does (first form only)
  *
- * After the n-th "lead" or "outdate" the first form prints "drained <n>" as soon as no connection to another server is
- * left.
+ * After the n-th "lead", "hold" or "outdate" the first form prints "drained <n>" as soon as no connection to another
+ * server is left.
+ *
+ * A "lead" to any server ends the kept connections to the other servers.  A "lead" without a server leaves all kept
+ * connections alone, and so does "outdate".  PgBouncer gets these orders through the named pipe $PGRAFT_BOUNCER_PIPE.
  */
 #include <signal.h>
 #include <stdbool.h>
@@ -67,7 +72,8 @@ execute(char *line)
 	static unsigned long routes;
 	char *rest = NULL;
 	const char *word = strtok_r(line, " ", &rest);
-	bool leads = word != NULL && strcmp(word, "lead") == 0;
+	bool holds = word != NULL && strcmp(word, "hold") == 0 && serves_pool;
+	bool leads = holds || (word != NULL && strcmp(word, "lead") == 0);
 	bool has_target = false;
 
 	if (word != NULL && strcmp(word, "backends") == 0)
@@ -114,6 +120,11 @@ execute(char *line)
 		report_when_drained(++routes);
 		return;
 	}
+	if (word != NULL && (strcmp(word, "kept") == 0 || strcmp(word, "shared") == 0) && serves_pool)
+	{
+		set_kept(strtoull(rest, NULL, 16), strcmp(word, "kept") == 0);
+		return;
+	}
 	if (!leads && (word == NULL || strcmp(word, "cut") != 0))
 		fail("unknown command", word == NULL ? "" : word);
 	if (leads)
@@ -131,7 +142,10 @@ execute(char *line)
 	if (has_target && serves_pool)
 		leave_other_servers();
 	if (leads && serves_pool)
+	{
+		set_dismissal(holds || has_target);
 		report_when_drained(++routes);
+	}
 }
 
 static void
@@ -188,7 +202,10 @@ main(int argc, char **argv)
 	servers_begin(atoi(argv[argc - 1]));
 	connections_begin();
 	if (serves_pool)
+	{
+		open_bouncer_pipe(getenv("PGRAFT_BOUNCER_PIPE"));
 		listen_on_socket(argv[1]);
+	}
 	else
 		listen_on_port(argv[1], atoi(argv[2]));
 	expect_done(uv_pipe_init(uv_default_loop(), &commands, 0), "read commands");

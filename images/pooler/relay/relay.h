@@ -94,6 +94,9 @@ extern bool startup_is_replication(const Startup *request);
 /* The id of the server's process; 0 until the login is complete. */
 extern size_t startup_process(const Startup *reply);
 
+/* The eight bytes of BackendKeyData, the first as the highest; 0 until the login is complete. */
+extern uint64_t startup_key(const Startup *reply);
+
 /* Is this CancelRequest meant for the session to which a server sent this reply? */
 extern bool startup_cancels(const Startup *request, const Startup *reply);
 
@@ -143,6 +146,14 @@ extern bool tls_decrypt(Tls *tls, const uv_buf_t *received, uv_buf_t *plain);
 
 /* Returns whether this connection is one.  The caller then closes its own handle. */
 extern bool pass_to_lookup(const uv_handle_t *client, const Startup *request);
+
+/* --- bouncer.c: orders to PgBouncer --- */
+
+/* Exits if the path is NULL or cannot be opened. */
+extern void open_bouncer_pipe(const char *path);
+
+/* Writes "<word> <key>", and never blocks.  docs/internals/interfaces.md has the words. */
+extern void order_bouncer(const char *word, uint64_t key);
 
 /* --- liveness.c: peers that are cut off from the network --- */
 
@@ -204,8 +215,17 @@ extern void cut_connections(const Server *server);
 /* Closes the connections of the clients that are no longer admitted. */
 extern void cut_refused_clients(void);
 
-/* The connections that are open now no longer count as being on a target. */
+/* The connections that are open now no longer count as being on a target.  Kept ones end when their client lets go. */
 extern void outdate_connections(void);
+
+/*
+ * A kept connection stays with one client of PgBouncer between transactions, and so never expires.  An unknown key is
+ * ignored, because that connection has ended meanwhile.
+ */
+extern void set_kept(uint64_t key, bool kept);
+
+/* Whether the clients of kept connections must leave the servers that are no targets.  Call it when the targets change. */
+extern void set_dismissal(bool on);
 
 /* Closes the password lookups that have no TLS.  No drain waits for them, and they connect again by themselves. */
 extern void close_plain_lookups(void);
@@ -216,7 +236,7 @@ extern void leave_other_servers(void);
 /* Writes the process ids of the pooled sessions on this server to a named pipe, as one line. */
 extern void report_backends(const Server *server, const char *pipe);
 
-/* Prints "drained <number>" once all pooled sessions are on targets.  Replaces an earlier request. */
+/* Prints "drained <number>" once all pooled sessions are on targets, or kept and may stay.  Replaces an earlier request. */
 extern void report_when_drained(unsigned long number);
 
 /* --- main.c --- */

@@ -198,3 +198,11 @@ startup_process(const Startup *reply)
 
 	return key == 0 ? 0 : number_at(reply, key);
 }
+
+uint64_t
+startup_key(const Startup *reply)
+{
+	size_t key = key_offset(reply);
+
+	return key == 0 ? 0 : (uint64_t) number_at(reply, key) << 32 | number_at(reply, key + KEY_SIZE / 2);
+}

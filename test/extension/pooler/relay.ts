@@ -78,10 +78,16 @@ export async function playServer(host: string, port = 0): Promise<PlayedServer> 
   return { host, port: (server.address() as AddressInfo).port, arrived, next };
 }
 
-/** Builds the relay in a container that shares this machine's network. @returns the container */
-export async function buildRelay(): Promise<string> {
+/**
+ * Builds the relay in a container that shares this machine's network.
+ *
+ * @param folder the container has it too, under the same path
+ * @returns the container
+ */
+export async function buildRelay(folder?: string): Promise<string> {
   const image = await docker('build', '--force-rm', '--quiet', '--target', 'build', context);
-  const container = await docker('run', '--detach', '--rm', '--network', 'host', image, 'sleep', '600');
+  const mount = folder === undefined ? [] : ['--volume', `${folder}:${folder}`];
+  const container = await docker('run', '--detach', '--rm', '--network', 'host', ...mount, image, 'sleep', '600');
   const flags = '-std=gnu11 -g -fsanitize=address,undefined -fno-sanitize-recover=all';
   await docker('exec', container, 'sh', '-c', `gcc ${flags} -o /relay /src/*.c -luv -lssl -lcrypto`);
   return container;

@@ -78,7 +78,7 @@ beforeEach(() => {
      while IFS= read -r line; do
        [[ $line != backends* ]] || { echo '41 42 ' >"\${line#backends * }"; continue; }
        echo "relay \${line% }" >>"${root}/orders.log"
-       [[ $line == lead* ]] && ((++routes)) && [[ ! -e "${root}/busy" ]] && echo "drained $routes"
+       [[ $line == lead* || $line == hold ]] && ((++routes)) && [[ ! -e "${root}/busy" ]] && echo "drained $routes"
      done`,
   );
   program('pgraft-lookup', 'exec sleep 600');
@@ -154,7 +154,7 @@ describe('the pooler for writes', () => {
 
   it('holds clients until another server is the primary', async () => {
     expect(order('hold', '60').stdout).toBe('drained\n');
-    await sees('relay lead');
+    await sees('relay hold');
     await seesState('target=one\nheld=yes\n');
     says('one', 'standby');
     says('two', 'primary', 2);
@@ -166,11 +166,11 @@ describe('the pooler for writes', () => {
 
   it('releases clients on command, and by itself when the time is over', async () => {
     order('hold', '60');
-    await sees('relay lead');
+    await sees('relay hold');
     order('release');
     await sees('relay lead one');
     order('hold', '2');
-    const twice = 'relay lead,relay lead one,relay lead,relay lead one';
+    const twice = 'relay hold,relay lead one,relay hold,relay lead one';
     await eventually('both again', orders, (all) => all.join().endsWith(twice), deadline);
   });
 
@@ -183,6 +183,13 @@ describe('the pooler for writes', () => {
     await sees('relay lead one');
     await seesLifetime(3600);
     expect(reloads()).toContain('server_lifetime = 0');
+  });
+
+  it('tells the relay of a hold that begins during a sweep, because only a hold ends the kept connections', async () => {
+    appendFileSync(join(root, 'var/lib/pgraft-pooler/orders'), 'room sweep\n');
+    await sees('relay lead');
+    order('hold', '60');
+    await sees('relay hold');
   });
 
   it('asks the relay for the sessions of the pool', () => {
@@ -213,10 +220,11 @@ describe('the session address', () => {
   it('keeps its sessions when it is configured again, and while the primary is not writable', async () => {
     const input = `password=new\n${servers.map((server) => `server=${server}\n`).join('')}`;
     expect(spawnSync('bash', [script, 'configure'], { env: environment(), input }).status).toBe(0);
-    await gets('lead one, lead, lead one');
+    await seesLifetime(3600);
     says('one', 'waiting');
+    await gets('lead one, lead');
     says('one', 'primary');
-    await gets('lead one, lead, lead one, lead, lead one');
+    await gets('lead one, lead, lead one');
   });
 
   it('keeps the sessions of a primary that tries to give up leadership, and stays', async () => {
@@ -304,6 +312,20 @@ describe('the pooler for reads', () => {
     says('three', 'waiting');
     await sees('relay lead one');
     await seesLifetime(3600);
+  });
+
+  it('keeps its targets when it is configured again, except those that are no longer named', async () => {
+    await start('standby');
+    says('two', 'standby');
+    says('three', 'standby');
+    await sees('relay lead two three');
+    const before = orders().length;
+    const configure = (input: string) => spawnSync('bash', [script, 'configure'], { env: environment(), input }).status;
+    expect(configure('password=a\nserver=two\nserver=three\n')).toBe(0);
+    await seesLifetime(3600);
+    expect(configure('password=a\nserver=three\n')).toBe(0);
+    await sees('relay lead three');
+    expect(orders().slice(before)).toEqual(['relay lead three']);
   });
 });
 
