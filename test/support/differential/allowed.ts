@@ -1,0 +1,114 @@
+/**
+ * The only ways in which a pool may differ from a direct connection. docs/reference/pooler.md lists the same ones.
+ * Some are left out of the sequences, some are masked in the answers, and the others are recognised when they occur.
+ */
+import type { Parameters } from './line.js';
+import { sync } from './requests.js';
+import { hasAnswer, type Exchange } from './transcript.js';
+
+// Left out of the sequences. These also never read pg_backend_pid(), random() or the names of drivers' statements on the
+// server, keep unnamed statements far below 16 MiB, and log in with no other parameters than the six that a pool accepts.
+
+const mark = '/* momentary */ ';
+
+/**
+ * A pool may parse a statement again at a later use. This marks one whose meaning depends on the settings or the temporary
+ * objects of that moment. It is not used again after these may have changed.
+ */
+export const momentary = (sql: string) => mark + sql;
+export const isMomentary = (sql: string) => sql.includes(mark);
+
+/** SQL does not know a driver's names for its statements, except in a DEALLOCATE that is alone in its query. */
+export const mayShareQuery = (sql: string) => !/deallocate (?!all)/i.test(sql);
+
+/** A custom setting that the client has not set may be empty or missing. */
+export const readCustomSetting = (name: string) => `coalesce(current_setting('${name}', true), '')`;
+
+/** After a COPY by Execute and Sync, a Sync must directly follow the CopyDone or CopyFail. */
+export const afterCopyByExecute = [sync];
+
+// Masked in the answers.
+
+/** The server's own spelling of a startup value may come later than the login, or never. */
+export function misspelledParameters(startup: Parameters, directGreeting: readonly string[]): string[] {
+  return Object.keys(startup).filter((name) => !directGreeting.includes(`S${name}\0${startup[name] ?? ''}\0`));
+}
+
+export function masked(answers: readonly string[], misspelled: readonly string[]): string[] {
+  return answers
+    .filter((answer) => !misspelled.some((name) => answer.startsWith(`S${name}\0`)))
+    .map((answer) => {
+      // the process and the temporary schema are those of the server connection
+      if (answer.startsWith('A')) return `A${answer.slice(5)}`;
+      return /^[EN]/.test(answer) ? answer.replace(/pg_temp_\d+/g, 'pg_temp') : answer;
+    });
+}
+
+/** An error may give the server's name for a statement in place of the client's. */
+export function isSameAnswer(direct: string, pool: string): boolean {
+  if (direct === pool) return true;
+  const [before = '', after] = pool.split(/PGBOUNCER_\d+/);
+  return pool.startsWith('E') && after !== undefined && direct.startsWith(before) && direct.endsWith(after);
+}
+
+// Recognised when they occur.
+
+export interface Difference {
+  readonly direct: Exchange;
+  readonly pool: Exchange;
+  /** The session's earlier exchanges on the direct connection. */
+  readonly earlier: readonly Exchange[];
+}
+
+export interface Allowance {
+  readonly name: string;
+  /** Whether the two sessions are still in the same state afterwards. Otherwise the comparison of this session ends. */
+  readonly goesOn?: boolean;
+  applies(difference: Difference): boolean;
+}
+
+/** The last exchange that `isStart` accepts, and all after it. Empty if there is none. */
+function from(earlier: readonly Exchange[], isStart: (exchange: Exchange) => boolean): readonly Exchange[] {
+  const start = earlier.findLastIndex(isStart);
+  return start < 0 ? [] : earlier.slice(start);
+}
+
+/** For a Bind or a Describe: the Parse of its statement, and all after it. */
+function fromParse({ direct: { request }, earlier }: Difference): readonly Exchange[] {
+  if (!'BD'.includes(request.type) || request.statement === undefined) return [];
+  const isName = (name?: string) => name?.slice(0, 63) === request.statement?.slice(0, 63);
+  return from(earlier, (one) => isName(one.request.statement) && hasAnswer(one, '1'));
+}
+
+export const allowances: readonly Allowance[] = [
+  {
+    name: 'a statement cannot be parsed again in an aborted transaction',
+    applies: (difference) =>
+      fromParse(difference).length > 0 && difference.direct.status === 'E' && hasAnswer(difference.pool, 'E25P02'),
+  },
+  {
+    name: 'a skipped message ends the unnamed statement',
+    applies: (difference) =>
+      difference.direct.request.statement === '' &&
+      hasAnswer(difference.pool, 'E26000') &&
+      fromParse(difference).some(
+        ({ isSkipped, request: { type, statement } }) =>
+          isSkipped === true && (type === 'Q' || ('PC'.includes(type) && statement === '')),
+      ),
+  },
+  {
+    name: 'a Parse behind an unanswered Execute replaces a statement',
+    applies: ({ direct, pool, earlier }) =>
+      hasAnswer(direct, 'E42P05') &&
+      hasAnswer(pool, '1') &&
+      earlier.slice(pool.sentAfter).findLast(({ request }) => 'ES'.includes(request.type))?.request.type === 'E',
+  },
+  {
+    name: 'currval() and lastval() fail in a later transaction',
+    goesOn: true,
+    applies: ({ direct, pool }) =>
+      /^select (currval|lastval)\(/.test(direct.request.sql ?? '') &&
+      direct.status === 'I' &&
+      hasAnswer(pool, 'E55000'),
+  },
+];
