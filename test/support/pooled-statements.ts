@@ -4,29 +4,14 @@
  */
 import type pg from 'pg';
 import { expect } from 'vitest';
-import {
-  bind,
-  close,
-  copyData,
-  copyDone,
-  describe,
-  describePortal,
-  execute,
-  parse,
-  query,
-  sync,
-  Wire,
-} from './wire.js';
-
-/** @param open connects one more client */
-type Case = (client: Wire, other: Wire, open: (more?: pg.ClientConfig) => Promise<Wire>) => Promise<void>;
+import { withClients, type Case } from './pool-cases.js';
+import { bind, close, describe, describePortal, execute, flush, parse, query, sync, type Wire } from './wire.js';
 
 const mebibyte = 1024 * 1024;
 const select = (word: string, padding = 0) => `select /*${' '.repeat(padding)}*/ '${word}' as ${word}`;
 const run = (name = '') => [bind(name), execute, sync];
 const rowOf = (word: string, state = 'I') => ['bindComplete', `row ${word}`, 'SELECT 1', `ready ${state}`];
 const noStatement = ['error 26000', 'ready I'];
-const disconnected = ['error 08P01', 'disconnected'];
 /** Fails when it is parsed, and leaves the unnamed statement alone. The server then skips all up to the next Sync. */
 const failure = [parse('nonsense', 'failure'), close('failure')];
 
@@ -80,19 +65,12 @@ const unnamed: Record<string, Case> = {
       const answers = await client.ask(...messages, sync, ...run());
       return answers.slice(answers.indexOf('ready I') + 1);
     };
-    expect([rowOf('own'), noStatement]).toContainEqual(await afterFirstSync(...failure, parse(select('own'))));
+    expect(await afterFirstSync(...failure, parse(select('own')))).toEqual(noStatement);
     expect(await afterFirstSync(...failure, close())).toEqual(noStatement);
     // the server refuses bytes that are not UTF-8 before it drops its unnamed statement
-    const refused = await afterFirstSync(parse(Buffer.from([0xff])));
-    expect([['error 22021', 'ready I'], noStatement]).toContainEqual(refused);
-  },
-
-  async 'the late end of a failed COPY changes no later answer'(client, other) {
-    const copy = query('create temporary table copied (i int); copy copied from stdin');
-    expect(await client.ask(copy, copyData('no number\n'))).toContain('error 22P02');
-    expect(await client.ask(copyDone, parse(select('own')), sync)).toEqual(['parseComplete', 'ready I']);
-    await prepare(other, select('others'));
-    expect(await client.ask(...run())).toEqual(rowOf('own'));
+    expect(await afterFirstSync(parse(Buffer.from([0xff])))).toEqual(noStatement);
+    await prepare(client, select('own'));
+    expect(await afterFirstSync(...failure, parse(select('skipped')), close())).toEqual(rowOf('own'));
   },
 
   async 'a Bind that was skipped can be repeated'(client, other) {
@@ -229,7 +207,7 @@ const named: Record<string, Case> = {
     }
   },
 
-  async "a name that the client has not prepared does not reach another client's statement"(client, other, open) {
+  async "a name that the client has not prepared does not reach another client's statement"(client, other) {
     await prepare(other, select('others'), 'x');
     const listed = await client.ask(query(`select name from pg_prepared_statements where statement like '%as others'`));
     const onServer = listed.find((answer) => answer.startsWith('row '))?.slice('row '.length) ?? '';
@@ -240,35 +218,63 @@ const named: Record<string, Case> = {
     }
     for (const name of ['x', onServer]) {
       for (const messages of [run(name), [describe(name), sync]])
-        expect(await (await open()).ask(...messages)).toEqual(disconnected);
+        expect(await client.ask(...messages)).toEqual(noStatement);
     }
+  },
+
+  async 'a name that is in use gives an error, and keeps its statement'(client) {
+    await prepare(client, select('own'), 'x');
+    expect(await client.ask(parse(select('second'), 'x'), sync)).toEqual(['error 42P05', 'ready I']);
+    expect(await client.ask(...run('x'))).toEqual(rowOf('own'));
+  },
+
+  async 'the name of a Parse that has failed or was skipped is free'(client) {
+    expect(await client.ask(parse('nonsense', 'x'), sync)).toEqual(['error 42601', 'ready I']);
+    expect(
+      await client.ask(...failure, parse(select('own'), 'x'), sync, parse(select('own'), 'x'), ...run('x')),
+    ).toEqual(['error 42601', 'ready I', 'parseComplete', ...rowOf('own')]);
+  },
+
+  async 'a Parse of a text that the server has is answered at a Flush, and fails in an aborted transaction'(
+    client,
+    other,
+  ) {
+    await prepare(other, select('shared'), 'x');
+    const answers = await client.askUntil(({ length }) => length > 0, parse(select('shared'), 'x'), flush);
+    expect(answers).toEqual(['parseComplete']);
+    await client.ask(sync, query('begin'), query('nonsense'));
+    expect(await client.ask(parse(select('shared'), 'y'), sync)).toEqual(['error 25P02', 'ready E']);
+    await client.ask(query('rollback'));
+    await prepare(client, select('shared'), 'y');
+  },
+
+  async "a batch of known statements gets whole answers, although they cross the pool's buffer"(client, other) {
+    const names = Array.from({ length: 12 }, (_, index) => `wide${index}`);
+    const batch = names.flatMap((name) => [parse(`select *, 1 as ${name} from pg_class`, name), describe(name)]);
+    const first = await other.ask(...batch, sync);
+    expect(first.filter((answer) => answer === 'parseComplete')).toHaveLength(names.length);
+    expect(await client.ask(...batch, sync)).toEqual(first);
+  },
+
+  async 'a pipeline can prepare a name again right behind DEALLOCATE ALL'(client, other) {
+    await prepare(other, select('shared'), 'x');
+    for (const { send, before } of ways) {
+      const answers = await client.ask(...send('deallocate all'), parse(select('shared'), 'x'), ...run('x'));
+      expect(answers).toEqual([...before, 'DEALLOCATE ALL', 'ready I', 'parseComplete', ...rowOf('shared')]);
+      expect(await other.ask(...run('x'))).toEqual(rowOf('shared'));
+    }
+  },
+
+  async 'a statement that is prepared after a change of its table has the new columns'(client, other) {
+    await prepare(other, 'select * from pool_numbers', 'x');
+    await client.ask(query('alter table pool_numbers add column added text'));
+    const answers = await client.ask(parse('select * from pool_numbers', 'x'), describe('x'), sync);
+    await client.ask(query('alter table pool_numbers drop column added'));
+    expect(answers).toContain('columns i,added');
   },
 };
 
-async function withClients(pool: pg.ClientConfig, work: Case): Promise<void> {
-  const clients: Wire[] = [];
-  const open = async (more: pg.ClientConfig = {}) => {
-    const client = await Wire.open({ ...pool, ...more });
-    clients.push(client);
-    return client;
-  };
-  try {
-    await work(await open(), await open(), open);
-  } finally {
-    for (const client of clients) client.end();
-  }
-}
-
-/**
- * @param pool a login whose role and database nobody else uses at that pool meanwhile
- * @returns the error of each case that has failed, by the case's title
- */
-export async function wrongStatements(pool: pg.ClientConfig): Promise<Record<string, unknown>> {
-  const wrong: Record<string, unknown> = {};
-  for (const [title, work] of Object.entries({ ...unnamed, ...named }))
-    await withClients(pool, work).catch((error: unknown) => (wrong[title] = error));
-  return wrong;
-}
+export const statementCases = { ...unnamed, ...named };
 
 /** Clients that have parsed and not bound must hold no transaction that `switchover` waits for, and lose nothing by it. */
 export async function expectParsesToOutlast(pool: pg.ClientConfig, switchover: () => Promise<unknown>): Promise<void> {

@@ -21,6 +21,7 @@ export const close = (name = '') => message('C', Buffer.from('S'), text(name));
 export const describePortal = message('D', Buffer.from('P'), text(''));
 export const execute = message('E', text(''), zeros(4));
 export const sync = message('S');
+export const flush = message('H');
 export const copyData = (line: string) => message('d', Buffer.from(line));
 export const copyDone = message('c');
 
@@ -57,7 +58,7 @@ export class Wire {
     Object.assign(connection, { _emitMessage: true });
     connection.on('message', (answer: Answer) => this.#answers.push(...wordsFor(answer)));
     for (const event of ['end', 'error']) connection.on(event, () => (this.#hasEnded = true));
-    for (const event of ['readyForQuery', 'end', 'error']) connection.on(event, () => this.#news.emit('news'));
+    for (const event of ['message', 'end', 'error']) connection.on(event, () => this.#news.emit('news'));
   }
 
   static async open(login: pg.ClientConfig): Promise<Wire> {
@@ -69,10 +70,14 @@ export class Wire {
   /** Sends the messages in one go. @returns the answers up to that of the last Sync or Query, or up to `disconnected` */
   async ask(...messages: Buffer[]): Promise<string[]> {
     const due = messages.filter((one) => 'SQ'.includes(one.toString('latin1', 0, 1))).length;
-    const isOver = () => this.#hasEnded || this.#answers.filter((one) => one.startsWith('ready ')).length >= due;
-    this.connection.stream.write(Buffer.concat(messages));
+    return this.askUntil((answers) => answers.filter((one) => one.startsWith('ready ')).length >= due, ...messages);
+  }
+
+  /** For bytes whose answers cannot be counted in advance. */
+  async askUntil(isComplete: (answers: string[]) => boolean, ...bytes: Buffer[]): Promise<string[]> {
+    this.connection.stream.write(Buffer.concat(bytes));
     const signal = AbortSignal.timeout(wide);
-    while (!isOver()) await once(this.#news, 'news', { signal });
+    while (!this.#hasEnded && !isComplete(this.#answers)) await once(this.#news, 'news', { signal });
     return [...this.#answers.splice(0), ...(this.#hasEnded ? ['disconnected'] : [])];
   }
 

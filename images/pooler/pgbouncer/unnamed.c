@@ -3,175 +3,146 @@
  *	  Keeps the unnamed statement with the client that has parsed it.
  *
  * A client may get another server connection between its Parse and its Bind.  So each such Parse gets a number, and
- * is copied while it passes.  A Bind or Describe goes through alone only if the server connection is sure to have the
- * statement of that number.  Otherwise the copy goes ahead of it.  Without a copy a Close does, and the server itself
- * then says that the statement does not exist.
+ * is copied.  A Bind or Describe goes through alone only if the server connection is sure to have the statement of
+ * that number.  Otherwise the copy goes ahead of it.  Without a copy a Close does, and the server itself then says
+ * that the statement does not exist.
  */
 #include "bouncer.h"
 
 /* Each client may have a copy of up to SMALL_COPY bytes.  The larger ones share LARGE_COPIES, and the oldest goes. */
 #define SMALL_COPY	 (4 * 1024)
-#define LARGEST_COPY (16 * 1024 * 1024)
 #define LARGE_COPIES (64 * 1024 * 1024)
+/* The header, and the empty name. */
+#define TEXT_OFFSET (NEW_HEADER_LEN + 1)
 
-typedef struct ParseCopy
+typedef struct Unnamed
 {
 	struct List node; /* in large_copies */
-	PgSocket *client;
-	unsigned length;
-	uint8_t message[];
-} ParseCopy;
+	uint64_t id;
+	size_t length;
+	char *text; /* the SQL and the types of the parameters, or NULL if they took too much memory */
+} Unnamed;
 
-static uint64_t last_id;
 static LIST(large_copies);
 static size_t large_bytes;
 
 static void
-drop_copy(PgSocket *client)
+drop_text(Unnamed *unnamed)
 {
-	ParseCopy *copy = client->statements.parse_copy;
-
-	if (copy == NULL)
-		return;
-	if (copy->length > SMALL_COPY)
+	if (unnamed->text != NULL && unnamed->length > SMALL_COPY)
 	{
-		list_del(&copy->node);
-		large_bytes -= copy->length;
+		list_del(&unnamed->node);
+		large_bytes -= unnamed->length;
 	}
-	client->sbuf.copy_to = NULL;
-	client->statements.parse_copy = NULL;
-	free(copy);
+	free(unnamed->text);
+	unnamed->text = NULL;
 }
 
-/* The bytes are copied as they are sent, so a large Parse is not held up. */
 static void
-begin_copy(PgSocket *client, const PktHdr *pkt)
+free_unnamed(Unnamed *unnamed)
 {
-	ParseCopy *copy = pkt->len <= LARGEST_COPY ? malloc(sizeof(ParseCopy) + pkt->len) : NULL;
-
-	if (copy == NULL)
-		return;
-	copy->client = client;
-	copy->length = pkt->len;
-	if (copy->length > SMALL_COPY)
-	{
-		large_bytes += copy->length;
-		while (large_bytes > LARGE_COPIES)
-			drop_copy(container_of(list_first(&large_copies), ParseCopy, node)->client);
-		list_init(&copy->node);
-		list_append(&large_copies, &copy->node);
-	}
-	client->statements.parse_copy = copy;
-	if (incomplete_pkt(pkt))
-		client->sbuf.copy_to = copy->message;
-	else
-		memcpy(copy->message, pkt->data.data, pkt->len);
+	if (unnamed != NULL)
+		drop_text(unnamed);
+	free(unnamed);
 }
 
-/* The server's last request is the Parse of the client's statement. */
-static void
-note_parse(PgSocket *client)
+static Unnamed *
+copy_of(const Message *parse, uint64_t id)
 {
-	PgSocket *server = client->link;
+	Unnamed *unnamed = must_allocate(sizeof(Unnamed));
 
-	statements_last_request(server)->unnamed_id = client->statements.unnamed_id;
-	server->statements.unnamed_id = client->statements.unnamed_id;
-	server->statements.certainty = UNNAMED_SAME_BATCH;
+	unnamed->id = id;
+	if (message_string(parse, 1) == NULL)
+		return unnamed;
+	unnamed->length = parse->length - TEXT_OFFSET;
+	unnamed->text = memcpy(must_allocate(unnamed->length), parse->head + TEXT_OFFSET, unnamed->length);
+	if (unnamed->length <= SMALL_COPY)
+		return unnamed;
+	large_bytes += unnamed->length;
+	while (large_bytes > LARGE_COPIES)
+		drop_text(container_of(list_first(&large_copies), Unnamed, node));
+	list_init(&unnamed->node);
+	list_append(&large_copies, &unnamed->node);
+	return unnamed;
 }
 
-static bool
-is_about_unnamed(const PktHdr *pkt)
-{
-	const char *name = statements_name_in(pkt);
-
-	return name != NULL && *name == '\0';
-}
-
+/* An earlier batch may be skipped, and would then leave another client's statement in place. */
 bool
-unnamed_before_packet(PgSocket *client, PktHdr *pkt)
+unnamed_must_wait(PgSocket *server)
 {
-	static const uint8_t close_unnamed[] = {PqMsg_Close, 0, 0, 0, 6, 'S', 0};
-	const SocketStatements *own = &client->statements;
-	const SocketStatements *there = &client->link->statements;
+	const ServerExchange *own = server_part(server);
 
-	if ((pkt->type != PqMsg_Bind && pkt->type != PqMsg_Describe) || !is_about_unnamed(pkt))
-		return true;
-	/* A Parse that is skipped, or whose text is not valid in its encoding, leaves the former statement in place. */
-	if (own->unnamed_id != 0 && own->unnamed_id == there->unnamed_id && there->certainty != UNNAMED_IN_DOUBT)
-		return true;
-	if (!sbuf_flush(&client->sbuf))
-		return false;
-	if (own->parse_copy == NULL)
-	{
-		if (own->unnamed_id != 0)
-			slog_warning(client,
-						 "the unnamed statement was too large to keep; bind it in the transaction that parses it");
-		unnamed_forget(client->link);
-		return statements_inject(client, close_unnamed, sizeof(close_unnamed));
-	}
-	if (!statements_inject(client, own->parse_copy->message, own->parse_copy->length))
-		return false;
-	note_parse(client);
-	return true;
+	return own->unnamed_change != NULL && own->unnamed_change->batch != own->batch;
+}
+
+/* The request replaces the server's unnamed statement with that of `parse`, or ends it. */
+void
+unnamed_note_change(PgSocket *server, Request *request, const Message *parse)
+{
+	request->changes_unnamed = true;
+	request->unnamed = parse == NULL ? NULL : copy_of(parse, request->number);
+	server_part(server)->unnamed_change = request;
 }
 
 void
-unnamed_after_request(PgSocket *client, PktHdr *pkt)
+unnamed_before_use(PgSocket *client)
 {
+	const Unnamed *unnamed = client_part(client)->unnamed;
 	PgSocket *server = client->link;
 
-	if (pkt->type == PqMsg_Sync && server->statements.certainty == UNNAMED_SAME_BATCH)
-		server->statements.certainty = UNNAMED_IN_DOUBT;
-	else if (pkt->type == PqMsg_Query || (pkt->type == PqMsg_Close && is_about_unnamed(pkt)))
-	{
-		unnamed_forget(client);
-		unnamed_forget(server);
-	}
-	else if (pkt->type == PqMsg_Parse)
-	{
-		drop_copy(client);
-		client->statements.unnamed_id = ++last_id;
-		begin_copy(client, pkt);
-		note_parse(client);
-	}
-}
-
-void
-unnamed_end_request(PgSocket *server, OutstandingRequest *request, bool is_answered)
-{
-	uint64_t id = request->statements.unnamed_id;
-	PgSocket *client = server->link;
-
-	if (id == 0)
+	/* If a change in this batch fails, the server skips the use too. */
+	if (server_part(server)->unnamed_change != NULL)
 		return;
-	if (is_answered)
+	if (unnamed != NULL && unnamed->id == server_part(server)->unnamed_id)
+		return;
+	if (unnamed != NULL && unnamed->text != NULL)
 	{
-		if (server->statements.unnamed_id == id)
-			server->statements.certainty = UNNAMED_PARSED;
+		unnamed_note_change(server, request_send_parse(client, "", unnamed->text, unnamed->length), NULL);
 		return;
 	}
-	if (server->statements.unnamed_id == id)
-		unnamed_forget(server);
-	/* The client knows nothing of a copy that has failed, and may bind again. */
-	if (request->action == RA_FORWARD && client != NULL && client->statements.unnamed_id == id)
-		unnamed_forget(client);
+	if (unnamed != NULL)
+		slog_warning(client, "the unnamed statement was too large to keep; bind it in the transaction that parses it");
+	unnamed_note_change(server, request_send_close(client, ""), NULL);
 }
 
-void
-unnamed_forget(PgSocket *client_or_server)
-{
-	drop_copy(client_or_server);
-	client_or_server->statements.unnamed_id = 0;
-}
-
-/* The SQL of the client's unnamed statement, or NULL. */
+/* The SQL that the client's next Bind of the unnamed statement gets, or NULL. */
 const char *
 unnamed_text(PgSocket *client)
 {
-	const ParseCopy *copy = client->statements.parse_copy;
-	const unsigned start = NEW_HEADER_LEN + 1; /* after the empty name */
+	const Request *change = server_part(client->link)->unnamed_change;
+	const Unnamed *unnamed = change == NULL || change->is_hidden ? client_part(client)->unnamed : change->unnamed;
 
-	if (copy == NULL || memchr(copy->message + start, '\0', copy->length - start) == NULL)
-		return NULL;
-	return (const char *) copy->message + start;
+	return unnamed == NULL ? NULL : unnamed->text;
+}
+
+void
+unnamed_end_request(PgSocket *server, Request *request, Outcome outcome)
+{
+	ServerExchange *own = server_part(server);
+	PgSocket *client = server->link;
+	const Unnamed *parsed;
+
+	if (own->unnamed_change == request)
+		own->unnamed_change = NULL;
+	if (outcome != OUTCOME_ANSWERED)
+	{
+		free_unnamed(request->unnamed);
+		request->unnamed = NULL;
+	}
+	if (outcome == OUTCOME_SKIPPED || outcome == OUTCOME_LOST)
+		return;
+	if (!request->is_hidden)
+	{
+		free_unnamed(client_part(client)->unnamed);
+		client_part(client)->unnamed = request->unnamed;
+	}
+	/* A text that is not valid in its encoding leaves the former statement in place, so only a success is sure. */
+	parsed = request->type == PqMsg_Parse && outcome == OUTCOME_ANSWERED ? client_part(client)->unnamed : NULL;
+	own->unnamed_id = parsed == NULL ? 0 : parsed->id;
+}
+
+void
+unnamed_free_client(PgSocket *client)
+{
+	free_unnamed(client_part(client)->unnamed);
 }

@@ -1,6 +1,8 @@
 /** The step of the prepared statements, which must stay with their clients although those share server connections. */
 import { expect } from 'vitest';
-import { wrongStatements } from '../../support/pooled-statements.js';
+import { failedCases } from '../../support/pool-cases.js';
+import { copyCases } from '../../support/pooled-copies.js';
+import { statementCases } from '../../support/pooled-statements.js';
 import type { Step } from './step.js';
 
 export const statements: Step = {
@@ -8,6 +10,7 @@ export const statements: Step = {
   commands: [],
   needs: 'serving',
   async take(team) {
-    expect(await wrongStatements(team.clients.login('shop', team.ports.east.pool))).toEqual({});
+    const pool = team.clients.login('shop', team.ports.east.pool);
+    expect(await failedCases(pool, { ...statementCases, ...copyCases })).toEqual({});
   },
 };
