@@ -68,10 +68,14 @@ async function followSettings(
   const changed = tasks.filter((task) => task.kind === 'renew-pools');
   if (changed.length === 0) return [];
   const { clients } = await readClients(places);
-  const { problems, older, busy } = await renewPools(places.poolers, changed);
+  const { problems, older, busy, keeping } = await renewPools(places.poolers, changed);
   for (const line of keptSettings(tasks, clients)) warn(line);
   for (const container of busy)
     warn(`a transaction in ${container} is still open, and keeps its settings until it ends`);
+  for (const role of keeping)
+    warn(
+      `pool clients of ${shownName(role)} that have a connection to themselves, as for LISTEN or a temporary table, keep their former settings until they give it up or reconnect`,
+    );
   for (const container of older)
     warn(
       `${container} is of an older version: it keeps the former defaults, such as the time zone, until it is replaced`,

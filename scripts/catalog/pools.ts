@@ -134,14 +134,16 @@ const rememberedSettings = [...clientSettings, 'default_transaction_read_only'];
  * Replaces the server connections of the poolers that serve these roles. No client is disconnected.
  *
  * @param changed settings of roles
- * @returns also the poolers in which a transaction keeps its connection until it ends
+ * @returns also the poolers in which a transaction keeps its connection until it ends, and the roles whose clients have
+ *   kept connections, which are not replaced either
  */
 export async function renewPools(
   poolers: Poolers,
   changed: readonly { readonly role: string; readonly setting: string }[],
-): Promise<PoolOutcome & { readonly busy: readonly string[] }> {
+): Promise<PoolOutcome & { readonly busy: readonly string[]; readonly keeping: readonly string[] }> {
   const remembered = changed.filter(({ setting }) => rememberedSettings.includes(setting.toLowerCase()));
   const busy: string[] = [];
+  const keeping = new Set<string>();
   const reconnect = async (container: string) => {
     const { ok, problem, code } = await runIn(poolers.docker, container, ofPooler('reconnect'), { deadline: 45_000 });
     if (code === 'transaction-open') busy.push(container);
@@ -152,10 +154,21 @@ export async function renewPools(
     const poolsOf = (roles: typeof changed) => pools.filter(({ user }) => roles.some(({ role }) => role === user));
     for (const database of new Set(poolsOf(remembered).map((pool) => pool.database)))
       await forgetDefaults(one, database, poolers.clock);
-    if (poolsOf(changed).length > 0) await reconnect(container);
+    if (poolsOf(changed).length === 0) return;
+    const before = new Set((await connectionsOf(one)).map(({ id }) => id));
+    await reconnect(container);
+    if (busy.includes(container)) return;
+    for (const { id, user } of await connectionsOf(one))
+      if (before.has(id) && changed.some(({ role }) => role === user)) keeping.add(user);
   };
   const { problems, older } = await inEachPooler(poolers, renew, { deadline: 60_000, inOlder: reconnect });
-  return { problems, older: remembered.length > 0 ? older : [], busy: busy.sort() };
+  return { problems, older: remembered.length > 0 ? older : [], busy: busy.sort(), keeping: [...keeping].sort() };
+}
+
+/** The server connections that have logged in. No `reconnect` concerns those of replication. */
+async function connectionsOf({ ask }: PoolConsole): Promise<{ readonly id: number; readonly user: string }[]> {
+  const rows = await ask<Record<'user' | 'replication' | 'state', string> & { id: number }>('show servers');
+  return rows.filter(({ replication, state }) => replication === 'none' && state !== 'new');
 }
 
 /**

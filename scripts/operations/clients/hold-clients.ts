@@ -179,8 +179,15 @@ export async function spareStandby(live: Live, node: Pick<NodeView, 'container' 
   while (live.clock.now() < until) {
     const open = await readPoolSessions(live, pool).catch(() => []);
     if (open.length === 0) return;
+    if (open.every(({ seconds }) => seconds === undefined) && (await hasNoOtherServer(live, pool, name))) return;
     await live.clock.sleep(100);
   }
+}
+
+/** A pooler disconnects a client with a kept connection only for another server, so waiting would not end that session. */
+async function hasNoOtherServer(live: Live, pool: PoolOnServer, name: string): Promise<boolean> {
+  const targets = (await commandAll(live, pool, ['state'])).map((state) => /^target=(.*)$/m.exec(state)?.[1]);
+  return targets.length > 0 && targets.every((target) => target === '' || target === name);
 }
 
 function poolersOf({ poolers = [] }: ClusterObjects, leads: Pooler['leads']): Pooler[] {

@@ -31,6 +31,8 @@ interface Given {
   readonly retries?: boolean;
   /** Milliseconds until the server answers a termination, which it carries out in any case. */
   readonly ending?: number;
+  /** Where the poolers lead. */
+  readonly target?: string;
 }
 
 function clusterWith(given: Given) {
@@ -61,7 +63,8 @@ function clusterWith(given: Given) {
       ...fakeDocker([container(1)], () => ok(), { poolers }),
       exec: async (_, [, ...words]) => {
         if (words[0] === 'backends') return problem === undefined ? ok('7 8\n') : failed(problem);
-        if (words[0] === 'state') return nextTurn(ok(`target=pgraft-primary\nheld=${held ? 'yes' : 'no'}\n`));
+        if (words[0] === 'state')
+          return nextTurn(ok(`target=${given.target ?? 'pgraft-replica1'}\nheld=${held ? 'yes' : 'no'}\n`));
         if (words[0] === 'release') held = false;
         if (words[0] !== 'hold') return ok(void done.push(words.join(' ')));
         // a hold takes a while to be in force, and another to answer
@@ -221,6 +224,13 @@ describe('a standby that is about to stop', () => {
     const { done, live, primary, second } = clusterWith({ poolers: [pooler('standby')], began });
     await spareStandby(live, primary);
     expect(done).toEqual(['spare pgraft-primary 120']);
+    expect(second()).toBeCloseTo(2, 0);
+  });
+
+  it.each(['', 'pgraft-primary'])('waits only for transactions while the pool leads to "%s"', async (target) => {
+    const began = (second: number) => ({ 7: undefined, 8: second < 2 ? 0 : undefined });
+    const { live, primary, second } = clusterWith({ poolers: [pooler('standby')], began, target });
+    await spareStandby(live, primary);
     expect(second()).toBeCloseTo(2, 0);
   });
 });
