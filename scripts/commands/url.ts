@@ -24,6 +24,7 @@ import {
   drivers,
   driverUrl,
   plainUrl,
+  silentServerAdviceFor,
   takesSeveralHosts,
   takesUserTimeout,
   type Address,
@@ -124,6 +125,8 @@ export async function run(): Promise<number> {
     const password =
       role === 'app' ? await applicationPassword(secrets, published, live, authority !== undefined) : login?.password;
     const target: Target = { address, endpoints, session, ...login, password, authority, tcpUserTimeout };
+    const advice = endpoints.length > 1 ? silentServerAdviceFor(driver) : undefined;
+    if (advice !== undefined) console.error(`so that ${driver} passes over a server that does not answer, ${advice}`);
     console.log(isDriverGiven ? driverUrl(driver, target) : plainUrl(target));
     return 0;
   });

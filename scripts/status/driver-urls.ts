@@ -11,6 +11,7 @@ import {
   type Endpoint,
   type TargetSession,
 } from '../../cluster/endpoints.js';
+import { UserError } from '../lib/errors.js';
 
 /** All servers, among which the driver chooses; the session address; or a transaction pool. */
 export type Address = 'servers' | 'session' | 'pool';
@@ -58,12 +59,27 @@ function libpqUrl(target: Target, { forWrites = 'read-write', timesOut = true }:
 
 const connectTimeout = `connect_timeout=${connectTimeoutSeconds}`;
 
-/** For URL parsers that take only one host before the path. */
-function hostsInQuery(target: Target): string {
-  const { endpoints, session } = target;
+function serverOptions({ endpoints, session }: Target): string {
   const hosts = endpoints.map(({ host }) => host).join(',');
   const ports = endpoints.map(({ port }) => port).join(',');
-  return `postgresql://${userInfo(target)}@/${pathOf(target)}?host=${hosts}&port=${ports}&target_session_attrs=${session}`;
+  return `host=${hosts}&port=${ports}&target_session_attrs=${session}`;
+}
+
+const loginOptions = ({ role = 'app', password }: Target, userOption = 'user') =>
+  `${userOption}=${escaped(role)}${password === undefined ? '' : `&password=${encodeURIComponent(password)}`}`;
+
+/** For URL parsers that take only one host before the path. */
+function hostsInQuery(target: Target): string {
+  return `postgresql://${userInfo(target)}@/${pathOf(target)}?${serverOptions(target)}`;
+}
+
+/**
+ * It has no `//`. Ruby refuses a login without a host there, and with nothing there, ActiveRecord 6.1 drops the hosts
+ * of the query and connects to the local socket. The role is `username`, so that it replaces that of database.yml.
+ */
+function railsUrl(target: Target): string {
+  const { database = 'app' } = target;
+  return `postgresql:${escaped(database)}?${loginOptions(target, 'username')}&${serverOptions(target)}&${connectTimeout}`;
 }
 
 function oneHostUrl(target: Target): string {
@@ -73,12 +89,11 @@ function oneHostUrl(target: Target): string {
 }
 
 function jdbcUrl(target: Target): string {
-  const { endpoints, session, role = 'app', database = 'app', password } = target;
+  const { endpoints, session, database = 'app' } = target;
   const type = session === 'read-write' ? 'primary' : 'preferSecondary';
   // By default, JDBC caches a server's role for ten seconds.
   const query = `targetServerType=${type}&hostRecheckSeconds=1&connectTimeout=${connectTimeoutSeconds}`;
-  const login = `user=${escaped(role)}${password === undefined ? '' : `&password=${encodeURIComponent(password)}`}`;
-  return `jdbc:postgresql://${endpoints.map(addressOf).join(',')}/${escaped(database)}?${login}&${query}`;
+  return `jdbc:postgresql://${endpoints.map(addressOf).join(',')}/${escaped(database)}?${loginOptions(target)}&${query}`;
 }
 
 function npgsqlString({ address, endpoints, session, role = 'app', database = 'app', password }: Target): string {
@@ -94,6 +109,32 @@ function npgsqlString({ address, endpoints, session, role = 'app', database = 'a
 /** Quoted where .NET's DbConnectionStringBuilder would otherwise read another value. */
 function dotNetValue(text: string): string {
   return /[;"'\p{Cc}]|^[\s=]|\s$/u.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}
+
+/** It has no connect_timeout, because PDO appends its own. */
+function pdoSource({ address = 'servers', ...target }: Target): string {
+  const { endpoints, session, role = 'app', database = 'app', password } = target;
+  return `pgsql:${pdoOptions({
+    host: endpoints.map(({ host }) => host).join(','),
+    port: endpoints.map(({ port }) => port).join(','),
+    dbname: database,
+    user: role,
+    password,
+    target_session_attrs: address === 'servers' ? session : undefined,
+  })}`;
+}
+
+/** PDO turns each semicolon into a space, even within quotes, and gives the result to libpq. */
+function pdoOptions(options: Readonly<Record<string, string | undefined>>): string {
+  const written = Object.entries(options).flatMap(([name, value]) => {
+    if (value === undefined) return [];
+    if (value.includes(';'))
+      throw new UserError(
+        `PDO cannot read a semicolon in its option ${name}; change that value, or give pg_connect() the URL of --driver libpq`,
+      );
+    return `${name}=${/^[\w.,:/-]+$/.test(value) ? value : `'${value.replaceAll(/['\\]/g, '\\$&')}'`}`;
+  });
+  return written.join(';');
 }
 
 const forAsyncpg = (url: string) => url.replace('postgresql:', 'postgresql+asyncpg:');
@@ -127,16 +168,21 @@ interface Forms {
   readonly withoutTls?: string;
   /** Adds the options by which an open connection notices a dead machine. @default - its string takes none */
   readonly keepingAlive?: (text: string, target: Target) => string;
+  /** What the driver needs beside its string, to get past a server that does not answer. @default - nothing to print */
+  readonly silentServerAdvice?: string;
 }
 
 /** Seconds. The kernel of a live server answers each probe, however long a query runs. */
 const keepalive = { idle: 5, interval: 1, count: 5 };
 
-function withLibpqKeepalive(url: string, { tcpUserTimeout }: Target): string {
+function libpqKeepalive({ tcpUserTimeout }: Target): string[] {
   const options = Object.entries(keepalive).map(([name, value]) => `keepalives_${name}=${value}`);
   const timeout = tcpUserTimeout === undefined ? [] : [`tcp_user_timeout=${tcpUserTimeout * 1000}`];
-  return withOptions(url, [...options, ...timeout].join('&'));
+  return [...options, ...timeout];
 }
+
+const withLibpqKeepalive = (url: string, target: Target) => withOptions(url, libpqKeepalive(target).join('&'));
+const withPdoKeepalive = (source: string, target: Target) => [source, ...libpqKeepalive(target)].join(';');
 
 const onLibpq = { keepingAlive: withLibpqKeepalive };
 
@@ -177,6 +223,19 @@ const forms = {
     authorityVariable: 'PGSSLROOTCERT',
     certificateAdvice: ({ certificate, key }) => `give the client PGSSLCERT=${certificate} and PGSSLKEY=${key}`,
   },
+  rails: {
+    servers: railsUrl,
+    ...onLibpq,
+    silentServerAdvice: 'use version 1.6 or later of the gem pg, or else the session address',
+  },
+  pdo: {
+    servers: pdoSource,
+    oneHost: pdoSource,
+    verifying: (source, authority) => `${source};${pdoOptions({ sslmode: 'verify-full', sslrootcert: authority })}`,
+    presenting: (source, { certificate, key }) => `${source};${pdoOptions({ sslcert: certificate, sslkey: key })}`,
+    keepingAlive: withPdoKeepalive,
+    silentServerAdvice: `give it the option PDO::ATTR_TIMEOUT => ${connectTimeoutSeconds}`,
+  },
   jdbc: {
     servers: jdbcUrl,
     oneHost: jdbcUrl,
@@ -205,7 +264,7 @@ export function takesSeveralHosts(driver: Driver): boolean {
 /** Whether its string can have `tcp_user_timeout`. */
 export function takesUserTimeout(driver: Driver): boolean {
   const { keepingAlive }: Forms = forms[driver];
-  return keepingAlive === withLibpqKeepalive;
+  return keepingAlive === withLibpqKeepalive || keepingAlive === withPdoKeepalive;
 }
 
 /** The environment variable that has to name the CA's file; undefined if the driver's URL does. */
@@ -220,10 +279,17 @@ export function certificateAdviceFor(driver: Driver, directory: string): string 
   return certificateAdvice?.(pathsIn(directory));
 }
 
+/** What `driver` needs beside its list of servers, to get past one that does not answer. */
+export function silentServerAdviceFor(driver: Driver): string | undefined {
+  const { silentServerAdvice }: Forms = forms[driver];
+  return silentServerAdvice;
+}
+
 /**
  * A driver that takes only one host gets the first endpoint.
  *
  * @throws Error when there is no endpoint
+ * @throws UserError when the driver's form cannot hold a value
  */
 export function driverUrl(driver: Driver, target: Target): string {
   const form: Forms = forms[driver];

@@ -1,6 +1,7 @@
 /** Every driver of the guide's table, with the URL that is printed for it, under concurrency and through a switchover. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
+import { describeAllServers } from './drivers/all-servers.js';
 import { prepare } from './drivers/places.js';
 import { triedAddresses, triedDrivers } from './drivers/table.js';
 import { tryDrivers, type Outcome } from './drivers/trial.js';
@@ -41,3 +42,5 @@ describe.each(triedDrivers.map((driver) => [driver.name, driver.version, driver]
     });
   },
 );
+
+describeAllServers(() => site);

@@ -18,7 +18,7 @@ const onThisMachine =
 const inContainer =
   (image: string, ...options: string[]): Start =>
   ([program = '', ...args], url) => {
-    const authority = /sslrootcert=([^&]+)/.exec(url)?.[1];
+    const authority = /sslrootcert=([^&;]+)/.exec(url)?.[1];
     const mounts = authority === undefined ? [] : mounted(decodeURIComponent(authority));
     const run = ['run', '--rm', '--interactive', '--network=host', '--no-healthcheck', '--user=root'];
     return spawn('docker', [...run, ...mounts, ...options, '--entrypoint', program, image, ...args, url]);

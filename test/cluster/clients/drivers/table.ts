@@ -72,9 +72,9 @@ export const triedDrivers: readonly TriedDriver[] = [
     cache: 256,
     preparesAt: 5,
   },
-  { name: "PHP's PDO", version: '8.2', form: 'libpq', ...debian('php8.2', 'statements.php') },
-  { name: "PHP's PDO", version: '8.4', form: 'libpq', ...debian('php8.4', 'statements.php') },
-  { name: "Ruby's ActiveRecord", version: '7.2', form: 'libpq', ...debian('ruby', 'statements.rb'), cache: 1000 },
+  { name: "PHP's PDO", version: '8.2', form: 'pdo', ...debian('php8.2', 'statements.php') },
+  { name: "PHP's PDO", version: '8.4', form: 'pdo', ...debian('php8.4', 'statements.php') },
+  { name: "Ruby's ActiveRecord", version: '7.2', form: 'rails', ...debian('ruby', 'statements.rb'), cache: 1000 },
 ];
 
 export const driversWithoutDownload = triedDrivers.filter(({ place }) => ['checkout', 'server image'].includes(place));

@@ -5,6 +5,7 @@ import {
   drivers,
   plainUrl,
   takesSeveralHosts,
+  takesUserTimeout,
   type Driver,
 } from '../../../../scripts/status/driver-urls.js';
 
@@ -19,14 +20,19 @@ const libpqKeepalive = 'keepalives_idle=5&keepalives_interval=1&keepalives_count
 /** Any other driver would refuse these options, or send them to the server. */
 const keepalives: Partial<Record<Driver, string>> = {
   ...{ libpq: libpqKeepalive, psycopg: libpqKeepalive, django: libpqKeepalive, sqlalchemy: libpqKeepalive },
+  rails: libpqKeepalive,
+  pdo: libpqKeepalive.replaceAll('&', ';'),
   postgres: 'keep_alive=5',
   jdbc: 'tcpKeepAlive=true',
   npgsql: 'Tcp Keepalive=true;Tcp Keepalive Time=5;Tcp Keepalive Interval=1',
 };
 
+function separatorAfter(driver: Driver, text: string): string {
+  return ['npgsql', 'pdo'].includes(driver) ? ';' : text.includes('?') ? '&' : '?';
+}
+
 function keptAlive(driver: Driver, text: string): string {
-  const separator = driver === 'npgsql' ? ';' : text.includes('?') ? '&' : '?';
-  return [text, keepalives[driver] ?? []].flat().join(separator);
+  return [text, keepalives[driver] ?? []].flat().join(separatorAfter(driver, text));
 }
 
 function withoutKeepalive(driver: Driver, text: string): string {
@@ -50,6 +56,11 @@ describe('the connection URL of', () => {
     ['sqlalchemy', `postgresql://${inQuery}&connect_timeout=2`],
     ['sqlalchemy-asyncpg', `postgresql+asyncpg://${inQuery}`],
     [
+      'rails',
+      'postgresql:app?username=app&password=a%2Fb&host=127.0.0.1,::1&port=5432,5433&target_session_attrs=read-write&connect_timeout=2',
+    ],
+    ['pdo', 'pgsql:host=127.0.0.1,::1;port=5432,5433;dbname=app;user=app;password=a/b;target_session_attrs=read-write'],
+    [
       'jdbc',
       'jdbc:postgresql://127.0.0.1:5432,[::1]:5433/app?user=app&password=a%2Fb&targetServerType=primary&hostRecheckSeconds=1&connectTimeout=2',
     ],
@@ -71,6 +82,11 @@ describe('the connection URL of', () => {
     );
   });
 
+  it.each(['rails', 'pdo'] as const)('%s takes tcp_user_timeout too', (driver) => {
+    expect(takesUserTimeout(driver)).toBe(true);
+    expect(driverUrl(driver, { ...target, tcpUserTimeout: 10 })).toMatch(/[&;]tcp_user_timeout=10000$/);
+  });
+
   it('every driver leads to standbys, too', () => {
     for (const driver of drivers.filter(takesSeveralHosts)) {
       expect(driverUrl(driver, { ...target, session: 'prefer-standby' })).toMatch(/prefer-standby|preferSecondary/);
@@ -89,6 +105,7 @@ describe.each(['session', 'pool'] as const)('the connection URL of the %s addres
     'lib/pq': `${plain}?sslmode=disable`,
     'sqlalchemy-asyncpg': 'postgresql+asyncpg://app:a%2Fb@[::1]:5433/app',
     jdbc: 'jdbc:postgresql://[::1]:5433/app?user=app&password=a%2Fb&targetServerType=primary&hostRecheckSeconds=1&connectTimeout=2',
+    pdo: 'pgsql:host=::1;port=5433;dbname=app;user=app;password=a/b',
     npgsql: address === 'pool' ? `${npgsql};No Reset On Close=true` : npgsql,
   };
 
@@ -121,14 +138,34 @@ describe('the connection string of Npgsql', () => {
   });
 });
 
+describe('the data source name of PDO', () => {
+  it.each([
+    ['a b', "'a b'"],
+    ['a=b', "'a=b'"],
+    ["it's", "'it\\'s'"],
+    ['a\\', "'a\\\\'"],
+    ['', "''"],
+  ])('has the password %j as %s', (password, written) => {
+    expect(driverUrl('pdo', { ...target, password })).toContain(`;password=${written};target_session_attrs=`);
+  });
+
+  it('refuses a semicolon, which PDO would read as a space, and does not repeat the value', () => {
+    expect(() => driverUrl('pdo', { ...target, password: 'secret;a' })).toThrow(
+      /^PDO cannot read a semicolon in its option password;(?!.*secret)/,
+    );
+  });
+});
+
 describe('with TLS', () => {
   const endpoints = [{ host: '10.0.0.1', port: 5432 }];
   const target = { endpoints, session: 'read-write', password: 'x', authority: '/my files/a&b;c.crt' } as const;
+  const forPdo = { authority: '/my files/a&b.crt' };
   const path = '/my%20files/a%26b%3Bc.crt';
   const others: Record<string, string> = {
     postgres: 'sslmode=verify-full',
     prisma: `sslmode=verify-full&sslrootcert=${path}&sslaccept=strict&sslcert=${path}`,
     'sqlalchemy-asyncpg': 'ssl=verify-full',
+    pdo: "sslmode=verify-full;sslrootcert='/my files/a&b.crt'",
     npgsql: 'SSL Mode=VerifyFull;Root Certificate="/my files/a&b;c.crt"',
   };
 
@@ -136,9 +173,8 @@ describe('with TLS', () => {
     for (const address of ['servers', 'session', 'pool'] as const) {
       const url = (more: object) => withoutKeepalive(driver, driverUrl(driver, { ...target, address, ...more }));
       const plain = url({ authority: undefined }).replace(/.sslmode=disable/, '');
-      const added = url({}).slice(plain.length);
-      const separator = driver === 'npgsql' ? ';' : plain.includes('?') ? '&' : '?';
-      expect(added).toBe(separator + (others[driver] ?? `sslmode=verify-full&sslrootcert=${path}`));
+      const added = url(driver === 'pdo' ? forPdo : {}).slice(plain.length);
+      expect(added).toBe(separatorAfter(driver, plain) + (others[driver] ?? `sslmode=verify-full&sslrootcert=${path}`));
       expect(authorityVariableOf(driver) === undefined).toBe(added.includes('files'));
     }
   });

@@ -1,5 +1,5 @@
 <?php
-// statements.php URL: runs the requests of ../client.ts with PDO.
+// statements.php DSN: runs the requests of ../client.ts with PDO.
 
 function run(PDO $db, string $ending, string ...$fields): array
 {
@@ -18,13 +18,10 @@ function run(PDO $db, string $ending, string ...$fields): array
 }
 
 echo PHP_VERSION, "\n";
-$url = parse_url($argv[1]);
-$options = str_replace('&', ';', $url['query'] ?? '');
-$source = "pgsql:host={$url['host']};port={$url['port']};dbname=" . substr($url['path'], 1) . ";$options";
 $db = null;
 while (($line = fgets(STDIN)) !== false) {
     try {
-        $db ??= new PDO($source, $url['user'], rawurldecode($url['pass']));
+        $db ??= new PDO($argv[1]);
         echo implode("\t", ['ok', ...run($db, ...explode("\t", rtrim($line)))]), "\n";
     } catch (PDOException $error) {
         echo "error\t", strtr($error->getMessage(), "\n", ' '), "\n";
