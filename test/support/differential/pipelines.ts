@@ -160,3 +160,12 @@ export const manyStatements: Scene = function* ({ dice, session }) {
     yield step(...runs.flat(), sync);
   }
 };
+
+/** As a driver's batch on a wide table: all clients prepare the same texts, and the descriptions cross the pool's buffer. */
+export const wideBatch: Scene = function* ({ dice }) {
+  const names = dice.several(3, 12, (index) => `wide${index}`);
+  const prepare = (name: string) => [parse(name, `select *, '${name}' from pg_class where oid = 0`), describe(name)];
+  yield step(...names.flatMap(prepare), sync);
+  yield step(...names.flatMap((name) => [bind(name), describePortal(), execute()]), sync);
+  yield step(...names.map(close), sync);
+};
