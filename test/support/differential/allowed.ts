@@ -80,6 +80,9 @@ function fromParse({ direct: { request }, earlier }: Difference): readonly Excha
   return from(earlier, (one) => isName(one.request.statement) && hasAnswer(one, '1'));
 }
 
+/** The exchanges that were still open when the client sent this request to the pool. */
+const unanswered = ({ pool, earlier }: Difference) => earlier.slice(pool.sentAfter);
+
 export const allowances: readonly Allowance[] = [
   {
     name: 'a statement cannot be parsed again in an aborted transaction',
@@ -98,10 +101,25 @@ export const allowances: readonly Allowance[] = [
   },
   {
     name: 'a Parse behind an unanswered Execute replaces a statement',
-    applies: ({ direct, pool, earlier }) =>
-      hasAnswer(direct, 'E42P05') &&
-      hasAnswer(pool, '1') &&
-      earlier.slice(pool.sentAfter).findLast(({ request }) => 'ES'.includes(request.type))?.request.type === 'E',
+    applies: (difference) =>
+      hasAnswer(difference.direct, 'E42P05') &&
+      hasAnswer(difference.pool, '1') &&
+      unanswered(difference).findLast(({ request }) => 'ES'.includes(request.type))?.request.type === 'E',
+  },
+  {
+    name: 'a statement outlives a DEALLOCATE ALL or DISCARD ALL until that is answered',
+    applies: (difference) =>
+      hasAnswer(difference.direct, 'E26000') &&
+      fromParse(difference).length > 0 &&
+      unanswered(difference).some((one) => hasAnswer(one, 'CDEALLOCATE ALL') || hasAnswer(one, 'CDISCARD ALL')),
+  },
+  {
+    name: 'a DEALLOCATE by Execute works only in the unnamed portal, directly after its Bind',
+    applies: ({ direct: { request, answers }, pool, earlier }) =>
+      request.type === 'E' &&
+      answers.includes('CDEALLOCATE\0') &&
+      hasAnswer(pool, 'E26000') &&
+      (request.portal !== '' || earlier.findLast((one) => !'DH'.includes(one.request.type))?.request.type !== 'B'),
   },
   {
     name: 'currval() and lastval() fail in a later transaction',

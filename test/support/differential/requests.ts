@@ -7,6 +7,8 @@ export interface Request {
   readonly words: string;
   /** The prepared statement that the message names, if it names one. */
   readonly statement?: string;
+  /** The portal that an Execute names. */
+  readonly portal?: string;
   readonly sql?: string;
   /** Marks a Sync that the server reads as part of a COPY, and does not answer, if the Execute before it starts one. */
   readonly isInsideCopy?: boolean;
@@ -57,7 +59,7 @@ export function bind(statement: string, portal = '', values: readonly Value[] = 
 }
 
 export const execute = (portal = '', rows = 0) =>
-  request('E', `Execute '${portal}' ${rows}`, [text(portal), int4(rows)]);
+  request('E', `Execute '${portal}' ${rows}`, [text(portal), int4(rows)], { portal });
 export const describe = (statement: string) =>
   request('D', `Describe '${statement}'`, [text(`S${statement}`)], { statement });
 export const close = (statement: string) =>
