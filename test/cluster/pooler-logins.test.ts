@@ -3,15 +3,18 @@ import { ClusterProject } from '../support/cluster-project.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { wrongDatabaseLogins, wrongLogins } from '../support/pooler-logins.js';
 import { fullServerSuite } from './full-server.js';
+import { keptClientsSuite } from './kept-clients.js';
 import { ask, throughPoolers } from './pooler-clients.js';
 import { sessionStateSuite } from './session-address.js';
+
+const context = { nodes: 3, pooler: true, exporter: true };
 
 describe('a cluster with poolers', () => {
   let project: ClusterProject;
   const { url, shell } = throughPoolers(() => project);
 
   beforeAll(async () => {
-    project = await ClusterProject.open({ nodes: 3, pooler: true, exporter: true });
+    project = await ClusterProject.open(context);
     await project.mustStart();
   });
   showLogsOfFailed(() => project);
@@ -99,4 +102,5 @@ describe('a cluster with poolers', () => {
   });
 
   fullServerSuite(() => project);
+  keptClientsSuite(() => project, context);
 });

@@ -36,23 +36,57 @@ describe('the pool, as its page describes it,', () => {
     await project.close();
   });
 
+  const processOf = async (client: pg.Client) => (await client.query<object>('select pg_backend_pid()')).rows;
+  const holds = async (client: pg.Client, condition: string) =>
+    (await client.query<{ holds: boolean }>(`select ${condition} as holds`)).rows[0]?.holds;
+
   it.each([
     ['set statement_timeout = 7000', "current_setting('statement_timeout') = '7s'"],
     ['set role tenant', "current_user = 'tenant'"],
     ["set app.tenant = 'a'", "current_setting('app.tenant', true) is not distinct from 'a'"],
-    ['create temporary table scratch ()', "to_regclass('scratch') is not null"],
+  ])('has "%s" follow its client, also to a new connection', async (statement, isThere) => {
+    const [client, other] = [await connect(), await connect()];
+    await client.query(statement);
+    expect(await processOf(other)).toEqual(await processOf(client));
+    expect([await holds(other, isThere), await holds(client, isThere)]).toEqual([false, true]);
+    expect(await reconnect()).toBe('reconnected');
+    expect([await holds(other, isThere), await holds(client, isThere)]).toEqual([false, true]);
+  });
+
+  it.each([
+    ['create temporary table scratch ()', "to_regclass('scratch') is not null", 'drop table scratch'],
     [
       'select pg_advisory_lock(1)',
       "exists (select from pg_locks where locktype = 'advisory' and pid = pg_backend_pid())",
+      'select pg_advisory_unlock(1)',
     ],
-    ['listen news', 'exists (select from pg_listening_channels())'],
-    ['prepare mine as select 1', "exists (select from pg_prepared_statements where name = 'mine')"],
-    ['declare mine cursor with hold for select 1', "exists (select from pg_cursors where name = 'mine')"],
-  ])('passes "%s" on to the next client, until reconnect', async (statement, isThere) => {
-    await ask(pool, statement);
-    expect(await ask(pool, `select ${isThere}`)).toBe(true);
-    expect(await reconnect()).toBe('reconnected');
-    expect(await ask(pool, `select ${isThere}`)).toBe(false);
+    ['listen news', 'exists (select from pg_listening_channels())', 'unlisten news'],
+    ['prepare mine as select 1', "exists (select from pg_prepared_statements where name = 'mine')", 'deallocate mine'],
+    ['declare mine cursor with hold for select 1', "exists (select from pg_cursors where name = 'mine')", 'close mine'],
+  ])(
+    'keeps the connection with its client after "%s", until the client gives that up',
+    async (statement, isThere, end) => {
+      const [client, other] = [await connect(), await connect()];
+      await client.query(statement);
+      expect(await holds(other, isThere)).toBe(false);
+      expect(await reconnect()).toBe('reconnected');
+      expect(await holds(client, isThere)).toBe(true);
+      await client.query(end);
+      expect(await processOf(client)).toEqual(await processOf(other));
+    },
+  );
+
+  it("keeps a quarter of the server's connections at most, and serves the other clients all the same", async () => {
+    const listeners = [];
+    for (let count = 0; count < 25; count += 1) {
+      listeners.push(await connect());
+      await listeners.at(-1)?.query('listen news');
+    }
+    const late = await connect();
+    await expect(late.query('listen news')).rejects.toMatchObject({ code: '53400' });
+    expect(await holds(late, 'exists (select from pg_listening_channels())')).toBe(false);
+    await listeners[0]?.query('unlisten news');
+    await late.query('listen news');
   });
 
   it('passes on nothing that ends with its transaction, and keeps the time zone with its client', async () => {
@@ -65,34 +99,28 @@ describe('the pool, as its page describes it,', () => {
     expect((await client.query('show timezone')).rows).toEqual([{ TimeZone: 'Asia/Tokyo' }]);
   });
 
-  it('gives a notification to the client that has the connection, not to the one that listens', async () => {
+  it('gives a notification to the client that listens, also while it is idle', async () => {
     const [listener, other] = [await connect(), await connect()];
     const got: string[] = [];
     listener.on('notification', () => got.push('listener'));
     other.on('notification', () => got.push('other'));
     await listener.query('listen news');
     await other.query('notify news');
-    await listener.query('unlisten news');
-    expect(got).toEqual(['other']);
+    await eventually('the notification', () => got.length, Boolean, 30_000);
+    expect(got).toEqual(['listener']);
   });
 
   it.each([
-    ['pg_restore', 'pg_dump -d app -t written -Fc | pg_restore --clean --no-owner -d "$1"'],
-    ['a plain dump', 'pg_dump -d app -t written --clean --no-owner | psql "$1"'],
-  ])('leaves other clients without a search_path after %s', async (_, line) => {
-    const { status, output } = await shell(line);
-    expect(status, output).toBe(0);
-    const found = await ask(pool, "select to_regclass('written')::text");
-    await reconnect();
-    expect([found, await ask(pool, "select to_regclass('written')::text")]).toEqual([null, 'written']);
-  });
-
-  it('does so only for a while with pg_dump, whose connection is closed in its transaction', async () => {
+    ['pg_restore', 'pg_dump -d app -t dumped -Fc | pg_restore --clean --no-owner -d "$1"'],
+    ['a plain dump', 'pg_dump -d app -t dumped --clean --no-owner | psql "$1"'],
+    ['pg_dump', 'pg_dump "$1" >/dev/null'],
+  ])('leaves other clients their search_path during and after %s', async (_, line) => {
+    await ask(pool, 'create table if not exists dumped ()');
     const readers = new Writers(pool, 4, 0, 'select $1::int from written');
-    const { status, output } = await shell('pg_dump "$1" >/dev/null');
+    const { status, output } = await shell(line);
     await readers.end();
     expect(status, output).toBe(0);
-    expect(readers.errors.join()).toContain('relation "written" does not exist');
+    expect(readers.errors).toEqual([]);
     expect(await ask(pool, "select to_regclass('written')::text")).toBe('written');
   });
 

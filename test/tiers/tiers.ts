@@ -67,7 +67,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   heartbeat: { long: ['cluster/heartbeat', 'hosts/heartbeat'] },
   'package-files': { long: ['cluster/package-file'] },
   identity: { long: inside('cluster', 'identity protection') },
-  clients: { long: ['cluster/clients', 'cluster/tls'] },
+  clients: { long: ['cluster/clients', 'cluster/tls', 'extension/pooler/kept-connections'] },
   team: {
     long: [
       'cluster/archive-keys',
@@ -114,7 +114,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: [
       ...inside(
         'cluster',
-        'former-program upgrade-aged upgrade-bundled upgrade-coded upgrade-construct upgrade-declared upgrade-exporter upgrade-hints upgrade-versioned',
+        'former-program upgrade-aged upgrade-bundled upgrade-coded upgrade-construct upgrade-declared upgrade-exporter upgrade-hints upgrade-pool upgrade-versioned',
       ),
       'extension/node/pg-upgrade',
       'extension/restore/released',
