@@ -1,6 +1,10 @@
-/** Every driver of the guide's table, with the URL that is printed for it, under concurrency and through a switchover. */
+/**
+ * Every driver of the guide's table, with the URL that is printed for it, under concurrency and through a switchover.
+ * Applications that keep state in their sessions then use the same cluster.
+ */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
+import { describeApplications, poolSize } from './applications/suite.js';
 import { describeAllServers } from './drivers/all-servers.js';
 import { prepare } from './drivers/places.js';
 import { triedAddresses, triedDrivers } from './drivers/table.js';
@@ -11,7 +15,7 @@ let site: ClientSite;
 let outcomes: Outcome[];
 
 beforeAll(async () => {
-  site = await ClientSite.open();
+  site = await ClientSite.open({ pooler: { connections: poolSize } });
   const { project } = site;
   const places = new Set(triedDrivers.map(({ place }) => place));
   await Promise.all([...places].map(prepare));
@@ -44,3 +48,4 @@ describe.each(triedDrivers.map((driver) => [driver.name, driver.version, driver]
 );
 
 describeAllServers(() => site);
+describeApplications(async (...options) => site.url(...options));

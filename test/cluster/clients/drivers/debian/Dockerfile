@@ -18,6 +18,7 @@ RUN apt-get update \
  && printf 'extension=%s\n' pdo pdo_pgsql > /etc/php/8.2/cli/php.ini \
  && rm -rf /var/lib/apt/lists/* php8.2-*.deb
 WORKDIR /programs
-COPY Statements.java statements.php statements.rb ./
+COPY Statements.java statements.php statements.rb migrate.rb ./
+COPY migrations migrations
 ENV CLASSPATH=/programs:/usr/share/java/postgresql.jar
 RUN javac Statements.java
