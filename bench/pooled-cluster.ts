@@ -4,6 +4,8 @@ import { docker } from '../test/support/shell.js';
 import type { BenchCluster } from './cluster.js';
 
 const deadline = 60_000;
+/** Of pgbench's tables. */
+export const scale = 10;
 
 export async function poolerOf(cluster: BenchCluster): Promise<string> {
   return (await cluster.containers()).find((name) => name.endsWith('-rw')) ?? '';
@@ -46,7 +48,7 @@ export function inside(url: string, host: string): string {
 /** In the database of `url`. */
 export async function createPgbenchTables(cluster: BenchCluster, url: string): Promise<void> {
   const primary = await primaryOf(cluster);
-  await cluster.docker('exec', primary, 'pgbench', '-i', '-q', '-s', '10', inside(url, primary));
+  await cluster.docker('exec', primary, 'pgbench', '-i', '-q', '-s', String(scale), inside(url, primary));
 }
 
 /** Takes the arguments of `docker run`. @returns the container's id */
