@@ -10,17 +10,17 @@
  */
 #include "bouncer.h"
 
-static bool
-has_request(PgSocket *server, char type)
+/* The first request is the COPY.  Returns the next one that is no Sync, or NULL. */
+static const Request *
+after_syncs(PgSocket *server, bool *has_syncs)
 {
-	struct List *item;
+	struct List *requests = &server_part(server)->requests;
+	struct List *item = requests->next->next;
 
-	list_for_each(item, &server_part(server)->requests)
-	{
-		if (container_of(item, Request, node)->type == type)
-			return true;
-	}
-	return false;
+	for (*has_syncs = false; item != requests && container_of(item, Request, node)->type == PqMsg_Sync;
+		 item = item->next)
+		*has_syncs = true;
+	return item == requests ? NULL : container_of(item, Request, node);
 }
 
 /* A client goes on sending until it notices that its COPY has failed.  Those messages need no server connection. */
@@ -69,8 +69,12 @@ copy_after_sync(PgSocket *client)
 bool
 copy_begins(PgSocket *server)
 {
+	bool has_syncs;
+
+	if (request_first(server) == NULL)
+		return false;
 	server_part(server)->is_copying = true;
-	return !client_part(server->link)->awaits_answer || has_request(server, PqMsg_CopyDone);
+	return !client_part(server->link)->awaits_answer || after_syncs(server, &has_syncs) != NULL;
 }
 
 /* The first request is the COPY.  The server has ignored the Syncs between it and its end. */
@@ -99,8 +103,8 @@ copy_fails(PgSocket *server)
 	if (own->lacks_marker)
 		return false;
 	own->is_copying = false;
-	own->doubts_syncs = has_request(server, PqMsg_Sync);
-	own->needs_marker |= own->executes_last && own->has_synced;
+	if (after_syncs(server, &own->doubts_syncs) == NULL)
+		own->needs_marker |= own->executes_last && own->doubts_syncs;
 	return true;
 }
 

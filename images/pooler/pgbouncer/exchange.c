@@ -17,8 +17,9 @@ exchange_takes(PgSocket *socket, SBufEvent event)
 	return !client->pool->db->admin && !client->replication;
 }
 
-static void
-release_if_done(PgSocket *server)
+/* Takes the connection from its client, if that is between two transactions and has no state there. */
+void
+exchange_settle(PgSocket *server)
 {
 	const Stream *stream = &server->exchange.stream;
 	PgSocket *client = server->link;
@@ -28,6 +29,11 @@ release_if_done(PgSocket *server)
 	/* PgBouncer reads the connection from here on, and must find the start of a message. */
 	if (!sbuf_is_empty(&server->sbuf) || stream->remaining > 0 || mbuf_written(&stream->held) > 0)
 		return;
+	if (server_part(server)->is_kept)
+	{
+		kept_dismiss_if_due(server);
+		return;
+	}
 	/* A connection that is not ready is closed when its client leaves, so only this place makes one ready. */
 	server->ready = true;
 	release_server(server);
@@ -63,7 +69,7 @@ exchange_client_event(PgSocket *client, SBufEvent event, struct MBuf *data)
 	{
 		/* The server may have finished while the client was in the middle of a message. */
 		if (client->link != NULL)
-			release_if_done(client->link);
+			exchange_settle(client->link);
 		return true;
 	}
 	client->request_time = get_cached_time();
@@ -87,7 +93,7 @@ exchange_server_event(PgSocket *server, SBufEvent event, struct MBuf *data)
 
 	if (event == SBUF_EV_FLUSH)
 	{
-		release_if_done(server);
+		exchange_settle(server);
 		if (client->state == CL_ACTIVE && client_part(client)->awaits_answer)
 		{
 			client_part(client)->awaits_answer = false;
@@ -115,6 +121,7 @@ exchange_free_client(PgSocket *client)
 	named_free_client(client);
 	unnamed_free_client(client);
 	deallocate_forget(client);
+	session_free(client);
 	mbuf_free(&client->exchange.stream.held);
 }
 
@@ -126,5 +133,6 @@ exchange_free_server(PgSocket *server)
 	while ((request = request_first(server)) != NULL)
 		request_end(server, request, OUTCOME_LOST);
 	server_statements_free(server);
+	session_free(server);
 	mbuf_free(&server->exchange.stream.held);
 }

@@ -77,6 +77,12 @@ typedef struct ClientExchange
 	struct ClientStatement *statements;
 	struct Unnamed *unnamed;  /* as the answers have confirmed it */
 	char *bound_deallocation; /* the name in the DEALLOCATE that it has just bound */
+
+	struct Settings *startup;	  /* what it was told at its login */
+	struct Settings *session;	  /* what it has set since */
+	bool has_unreported_settings; /* it has changed a tracked setting on a server that reports nothing */
+	bool needs_own_statements;	  /* it has parsed one under settings that did not last */
+	unsigned long long last_server;
 } ClientExchange;
 
 typedef struct ServerExchange
@@ -102,6 +108,17 @@ typedef struct ServerExchange
 
 	uint64_t unnamed_id; /* 0 if the pool does not know which unnamed statement it has */
 	Request *unnamed_change;
+
+	bool reports;
+	struct Settings *startup;
+	struct Settings *session;
+	bool has_changed_settings; /* since it got its last client; so has the next field */
+	bool has_own_statements;
+	unsigned long long last_client;
+
+	bool is_kept;
+	bool must_leave;
+	struct List kept_node;
 } ServerExchange;
 
 /* A part of each PgSocket. */
@@ -115,10 +132,11 @@ typedef struct Exchange
 #define client_part(socket) (&(socket)->exchange.client)
 #define server_part(socket) (&(socket)->exchange.server)
 
-/* exchange.c: what hooks.patch calls */
+/* exchange.c */
 bool exchange_takes(PgSocket *socket, SBufEvent event);
 bool exchange_client_event(PgSocket *client, SBufEvent event, struct MBuf *data);
 bool exchange_server_event(PgSocket *server, SBufEvent event, struct MBuf *data);
+void exchange_settle(PgSocket *server);
 void exchange_begin_server(PgSocket *server);
 void exchange_free_client(PgSocket *client);
 void exchange_free_server(PgSocket *server);
@@ -146,6 +164,7 @@ extern const Reader server_reader;
 
 /* requests.c */
 Request *request_add(PgSocket *server, char type);
+uint64_t request_last_number(void);
 Request *request_first(PgSocket *server);
 void request_end(PgSocket *server, Request *request, Outcome outcome);
 bool request_ends_batch(char type);
@@ -162,6 +181,21 @@ bool copy_begins(PgSocket *server);
 void copy_succeeds(PgSocket *server);
 bool copy_fails(PgSocket *server);
 Request *copy_skip_unanswered(PgSocket *server, bool is_ready_for_query);
+
+/* session.c */
+#define SESSION_REPORT 'r'
+void session_ask_for_reports(PgSocket *server, PktBuf *startup);
+bool session_takes_parameter(PgSocket *server, const char *name);
+void session_begin(PgSocket *client);
+void session_note_parameter(PgSocket *server, const char *name, const char *value);
+Verdict session_handle_report(PgSocket *server, const Message *message);
+void session_free(PgSocket *socket);
+
+/* kept.c */
+void kept_set(PgSocket *server, bool is_kept);
+void kept_forget(PgSocket *server);
+void kept_dismiss_if_due(PgSocket *server);
+void kept_follow_shutdown(void);
 
 /* named.c */
 bool named_must_wait(PgSocket *server);

@@ -126,6 +126,7 @@ handle_sync(PgSocket *client, const Message *message)
 static Verdict
 handle_request(PgSocket *client, const Message *message)
 {
+	session_begin(client);
 	/* Between a Bind and its Execute, anything but a Describe may have ended the portal. */
 	if (message->type != PqMsg_Describe && message->type != PqMsg_Execute)
 		deallocate_forget(client);

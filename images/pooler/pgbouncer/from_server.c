@@ -14,6 +14,7 @@ head_length(const Message *message)
 		case PqMsg_ReadyForQuery:
 		case PqMsg_CommandComplete:
 		case PqMsg_ParameterStatus:
+		case SESSION_REPORT:
 			return message->length;
 		default:
 			return NEW_HEADER_LEN;
@@ -95,8 +96,7 @@ handle_parameter(PgSocket *server, const Message *message)
 
 	if (value == NULL)
 		return VERDICT_INVALID;
-	varcache_set(&server->vars, name, value);
-	varcache_set(&server->link->vars, name, value);
+	session_note_parameter(server, name, value);
 	return VERDICT_PASS;
 }
 
@@ -132,6 +132,15 @@ handle_answer(PgSocket *server, Request *request, const Message *message)
 	}
 }
 
+/* The client has got the notices about that statement at its own Parse. */
+static bool
+is_parsing_again(PgSocket *server)
+{
+	const Request *request = request_first(server);
+
+	return request != NULL && request->type == PqMsg_Parse && request->is_hidden;
+}
+
 static Verdict
 handle(PgSocket *server, const Message *message)
 {
@@ -140,11 +149,14 @@ handle(PgSocket *server, const Message *message)
 		case PqMsg_DataRow:
 		case PqMsg_CopyData:
 		case PqMsg_CopyDone:
-		case PqMsg_NoticeResponse:
 		case PqMsg_NotificationResponse:
 			return VERDICT_PASS;
+		case PqMsg_NoticeResponse:
+			return is_parsing_again(server) ? VERDICT_DROP : VERDICT_PASS;
 		case PqMsg_ParameterStatus:
 			return handle_parameter(server, message);
+		case SESSION_REPORT:
+			return session_handle_report(server, message);
 		case PqMsg_ReadyForQuery:
 			return handle_ready(server, message);
 		default:

@@ -8,6 +8,9 @@
  */
 #include "bouncer.h"
 
+/* PostgreSQL ignores the rest of a name. */
+#define LONGEST_NAME 63
+
 typedef struct ClientStatement
 {
 	UT_hash_handle hh;
@@ -21,14 +24,14 @@ find_statement(PgSocket *client, const char *name)
 {
 	ClientStatement *statement;
 
-	HASH_FIND_STR(client_part(client)->statements, name, statement);
+	HASH_FIND(hh, client_part(client)->statements, name, strnlen(name, LONGEST_NAME), statement);
 	return statement;
 }
 
 static void
 add_statement(PgSocket *client, ClientStatement *statement)
 {
-	HASH_ADD_STR(client_part(client)->statements, name, statement);
+	HASH_ADD(hh, client_part(client)->statements, name, strnlen(statement->name, LONGEST_NAME), statement);
 }
 
 static void

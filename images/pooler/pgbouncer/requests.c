@@ -38,6 +38,12 @@ request_add(PgSocket *server, char type)
 	return request;
 }
 
+uint64_t
+request_last_number(void)
+{
+	return last_number;
+}
+
 Request *
 request_first(PgSocket *server)
 {

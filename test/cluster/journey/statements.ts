@@ -2,6 +2,7 @@
 import { expect } from 'vitest';
 import { failedCases } from '../../support/pool-cases.js';
 import { copyCases } from '../../support/pooled-copies.js';
+import { sessionCases } from '../../support/pooled-sessions.js';
 import { statementCases } from '../../support/pooled-statements.js';
 import type { Step } from './step.js';
 
@@ -11,6 +12,6 @@ export const statements: Step = {
   needs: 'serving',
   async take(team) {
     const pool = team.clients.login('shop', team.ports.east.pool);
-    expect(await failedCases(pool, { ...statementCases, ...copyCases })).toEqual({});
+    expect(await failedCases(pool, { ...statementCases, ...copyCases, ...sessionCases })).toEqual({});
   },
 };

@@ -25,6 +25,7 @@
 #include "server/exit_cause.h"
 #include "server/first_snapshot.h"
 #include "server/gate.h"
+#include "server/pool.h"
 #include "server/postmaster_probe.h"
 #include "server/refused_statements.h"
 #include "server/replay_waits.h"
@@ -113,6 +114,7 @@ _PG_init(void)
 	pgraft_exit_cause_install();
 	pgraft_define_settings();
 	pgraft_shared_request();
+	pgraft_pool_install();
 	pgraft_gate_install();
 	pgraft_room_guard_install();
 	pgraft_consumer_limit_install();

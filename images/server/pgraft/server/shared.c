@@ -94,6 +94,7 @@ startup_shared(void)
 		pg_atomic_init_u64(&pgraft_shared->checkpointer_sync, 0);
 		pg_atomic_init_u64(&pgraft_shared->copy_ahead, 0);
 		pg_atomic_init_u32(&pgraft_shared->commit_releases, 0);
+		pg_atomic_init_u32(&pgraft_shared->kept_sessions, 0);
 		pgraft_want_present_settings();
 	}
 	LWLockRelease(AddinShmemInitLock);

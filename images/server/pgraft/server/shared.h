@@ -198,6 +198,7 @@ typedef struct PgraftShared
 	pg_atomic_uint64 copy_ahead;		   /* the last copy of a slot that was ahead of the primary's (slot_copies.c) */
 	pg_atomic_uint32 commit_releases;	   /* how often the checkpointer read an empty synchronous setting */
 	pg_atomic_uint64 checkpointer_sync;	   /* hash of the synchronous_standby_names that it applies (R12) */
+	pg_atomic_uint32 kept_sessions;		   /* sessions of pools that must stay with their clients (pool_kept.c) */
 	PgraftProcess processes[FLEXIBLE_ARRAY_MEMBER]; /* by ProcNumber */
 } PgraftShared;
 
