@@ -77,7 +77,7 @@ export const command = openCommand('url')
     '--session',
     'print a URL with one address that always leads to the primary, and works with every driver and tool',
   )
-  .option('--pooler', 'print the URL of the transaction pool, for many short connections that keep no session state')
+  .option('--pooler', 'print the URL of the transaction pool, for many short connections')
   .option('--ca <path>', "with TLS: the path at which the client has its copy of the cluster's ca.crt")
   .option(
     '--tcp-user-timeout <seconds>',

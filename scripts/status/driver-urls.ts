@@ -99,10 +99,8 @@ function jdbcUrl(target: Target): string {
 function npgsqlString({ address, endpoints, session, role = 'app', database = 'app', password }: Target): string {
   const login = `Username=${dotNetValue(role)}${password === undefined ? '' : `;Password=${dotNetValue(password)}`}`;
   const common = `Host=${endpoints.map(addressOf).join(',')};${login};Database=${dotNetValue(database)}`;
-  // Npgsql's DISCARD ALL would reach another client's server connection.
-  if (address === 'pool') return `${common};No Reset On Close=true`;
   // Npgsql refuses Target Session Attributes with one host.
-  if (endpoints.length === 1) return common;
+  if (address === 'pool' || endpoints.length === 1) return common;
   return `${common};Target Session Attributes=${session};Host Recheck Seconds=1;Timeout=${connectTimeoutSeconds}`;
 }
 

@@ -1,4 +1,4 @@
-/** The step of the prepared statements, which must stay with their clients although those share server connections. */
+/** The step of the pool's clients, whose messages and sessions must stay apart although they share server connections. */
 import { expect } from 'vitest';
 import { failedCases } from '../../support/pool-cases.js';
 import { copyCases } from '../../support/pooled-copies.js';
@@ -7,7 +7,7 @@ import { statementCases } from '../../support/pooled-statements.js';
 import type { Step } from './step.js';
 
 export const statements: Step = {
-  title: "the pool keeps each client's prepared statements apart",
+  title: 'the pool keeps its clients apart',
   commands: [],
   needs: 'serving',
   async take(team) {

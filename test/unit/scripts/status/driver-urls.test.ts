@@ -106,7 +106,7 @@ describe.each(['session', 'pool'] as const)('the connection URL of the %s addres
     'sqlalchemy-asyncpg': 'postgresql+asyncpg://app:a%2Fb@[::1]:5433/app',
     jdbc: 'jdbc:postgresql://[::1]:5433/app?user=app&password=a%2Fb&targetServerType=primary&hostRecheckSeconds=1&connectTimeout=2',
     pdo: 'pgsql:host=::1;port=5433;dbname=app;user=app;password=a/b',
-    npgsql: address === 'pool' ? `${npgsql};No Reset On Close=true` : npgsql,
+    npgsql,
   };
 
   it.each(drivers)('for %s', (driver) => {
