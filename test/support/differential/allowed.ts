@@ -6,7 +6,7 @@ import type { Parameters } from './line.js';
 import { sync } from './requests.js';
 import { hasAnswer, type Exchange } from './transcript.js';
 
-// Left out of the sequences. These also never read pg_backend_pid(), random() or the names of drivers' statements on the
+// Left out of the sequences. These also never ask whether pg_temp exists, never read pg_backend_pid(), random() or the names of drivers' statements on the
 // server, keep unnamed statements far below 16 MiB, and log in with no other parameters than the six that a pool accepts.
 
 const mark = '/* momentary */ ';
@@ -18,8 +18,18 @@ const mark = '/* momentary */ ';
 export const momentary = (sql: string) => mark + sql;
 export const isMomentary = (sql: string) => sql.includes(mark);
 
+/**
+ * A shared statement may have a generic plan where the client's own would not, or the other way round. An error that the
+ * planner can foresee then moves between the Bind and the Execute. So a parameter can fail only at its input or in a row.
+ */
+export const divisionByParameter = 'select 100 / ($1::int + n) as quotient from generate_series(0, 0) n';
+export const mayHaveTextParameter = (sql: string) => !sql.includes('$1::int');
+
 /** SQL does not know a driver's names for its statements, except in a DEALLOCATE that is alone in its query. */
 export const mayShareQuery = (sql: string) => !/deallocate (?!all)/i.test(sql);
+
+/** A function cannot free a driver's statements. */
+export const mayRunInFunction = (sql: string) => sql !== 'deallocate all';
 
 /** A custom setting that the client has not set may be empty or missing. */
 export const readCustomSetting = (name: string) => `coalesce(current_setting('${name}', true), '')`;
@@ -67,17 +77,13 @@ export interface Allowance {
   applies(difference: Difference): boolean;
 }
 
-/** The last exchange that `isStart` accepts, and all after it. Empty if there is none. */
-function from(earlier: readonly Exchange[], isStart: (exchange: Exchange) => boolean): readonly Exchange[] {
-  const start = earlier.findLastIndex(isStart);
-  return start < 0 ? [] : earlier.slice(start);
-}
-
-/** For a Bind or a Describe: the Parse of its statement, and all after it. */
-function fromParse({ direct: { request }, earlier }: Difference): readonly Exchange[] {
-  if (!'BD'.includes(request.type) || request.statement === undefined) return [];
-  const isName = (name?: string) => name?.slice(0, 63) === request.statement?.slice(0, 63);
-  return from(earlier, (one) => isName(one.request.statement) && hasAnswer(one, '1'));
+/** Whether the request is a Bind or a Describe of a statement that the client has parsed at some time. */
+function usesStatement({ direct: { request }, earlier }: Difference): boolean {
+  const name = request.statement?.slice(0, 63);
+  return (
+    'BD'.includes(request.type) &&
+    earlier.some((one) => hasAnswer(one, '1') && one.request.statement?.slice(0, 63) === name)
+  );
 }
 
 /** The exchanges that were still open when the client sent this request to the pool. */
@@ -87,17 +93,7 @@ export const allowances: readonly Allowance[] = [
   {
     name: 'a statement cannot be parsed again in an aborted transaction',
     applies: (difference) =>
-      fromParse(difference).length > 0 && difference.direct.status === 'E' && hasAnswer(difference.pool, 'E25P02'),
-  },
-  {
-    name: 'a skipped message ends the unnamed statement',
-    applies: (difference) =>
-      difference.direct.request.statement === '' &&
-      hasAnswer(difference.pool, 'E26000') &&
-      fromParse(difference).some(
-        ({ isSkipped, request: { type, statement } }) =>
-          isSkipped === true && (type === 'Q' || ('PC'.includes(type) && statement === '')),
-      ),
+      usesStatement(difference) && difference.direct.status === 'E' && hasAnswer(difference.pool, 'E25P02'),
   },
   {
     name: 'a Parse behind an unanswered Execute replaces a statement',
@@ -110,7 +106,7 @@ export const allowances: readonly Allowance[] = [
     name: 'a statement outlives a DEALLOCATE ALL or DISCARD ALL until that is answered',
     applies: (difference) =>
       hasAnswer(difference.direct, 'E26000') &&
-      fromParse(difference).length > 0 &&
+      usesStatement(difference) &&
       unanswered(difference).some((one) => hasAnswer(one, 'CDEALLOCATE ALL') || hasAnswer(one, 'CDISCARD ALL')),
   },
   {
@@ -120,6 +116,11 @@ export const allowances: readonly Allowance[] = [
       answers.includes('CDEALLOCATE\0') &&
       hasAnswer(pool, 'E26000') &&
       (request.portal !== '' || earlier.findLast((one) => !'DH'.includes(one.request.type))?.request.type !== 'B'),
+  },
+  {
+    name: 'the server connection decides whether temp_buffers may still be set',
+    applies: ({ direct, pool }) =>
+      [direct, pool].some((one) => hasAnswer(one, 'E22023|SERROR|Minvalid value for parameter "temp_buffers"')),
   },
   {
     name: 'currval() and lastval() fail in a later transaction',

@@ -1,5 +1,5 @@
 /** The scenes of the simple and the extended protocol. */
-import { isMomentary, mayShareQuery } from './allowed.js';
+import { isMomentary, mayHaveTextParameter, mayShareQuery } from './allowed.js';
 import {
   bind,
   close,
@@ -84,8 +84,10 @@ class Pipeline {
     const { dice } = this.stage;
     const name = this.#anyName();
     const sql = anyStatement(this.stage);
-    const types = sql.includes('$1') ? dice.pick([[], [0], [oids.int4], [oids.int8], [oids.text]]) : [];
-    const freeing = name !== '' && this.#prepared.has(name) && !dice.oneIn(12) ? [close(name)] : [];
+    const oidsOfFirst = [0, oids.int4, oids.int8, ...(mayHaveTextParameter(sql) ? [oids.text] : [])];
+    const types = sql.includes('$1') && !dice.oneIn(4) ? [dice.pick(oidsOfFirst)] : [];
+    const isTaken = [...this.#prepared.keys()].some((other) => other.slice(0, 63) === name.slice(0, 63));
+    const freeing = name !== '' && isTaken && !dice.oneIn(25) ? [close(name)] : [];
     this.#prepared.set(name, sql);
     return [...freeing, parse(name, sql, types), ...use(name)];
   }

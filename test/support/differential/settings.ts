@@ -22,6 +22,7 @@ const builtIn = {
   extra_float_digits: ['-3', '1'],
   bytea_output: ['escape', 'hex'],
   random_page_cost: ['1.1', '1.23456789'],
+  transform_null_equals: ['on', 'off'],
   enable_seqscan: ['off', 'on'],
   client_min_messages: ['error', 'notice'],
   default_transaction_isolation: ['repeatable read', 'read committed'],
@@ -37,6 +38,18 @@ export const readSettings = `select current_user, session_user, ${[
 
 /** Quotes in the one way that does not depend on standard_conforming_strings. */
 export const literal = (value: string) => `E'${value.replaceAll('\\', '\\\\').replaceAll("'", "''")}'`;
+
+const otherCommands = [
+  'reset role',
+  'reset session authorization',
+  'set session characteristics as transaction read write',
+  'set transaction read only',
+  'set time zone -7',
+  'set time zone local',
+  "set names 'latin1'",
+  "set schema 'public'",
+  "select set_config('app.tenant', null, false)",
+];
 
 function customValue({ dice, session }: Stage): string {
   return dice.pick([
@@ -71,10 +84,7 @@ export function settingChange(stage: Stage): string {
     [1, `set ${name} to default`],
     [1, 'reset all'],
     [2, `set ${dice.pick(['', '', 'local '])}role ${dice.pick([...fixture.roles, 'none'])}`],
-    [
-      1,
-      dice.pick(['reset role', 'reset session authorization', 'set session characteristics as transaction read write']),
-    ],
+    [2, dice.pick(otherCommands)],
   ]);
   return dice.oneIn(4) ? inFunction(stage, direct) : direct;
 }

@@ -1,5 +1,5 @@
 /** The scenes of session state. Each reads the state too, so it notices both the loss of its own and another client's. */
-import { momentary } from './allowed.js';
+import { mayRunInFunction, momentary } from './allowed.js';
 import { bind, close, describe, execute, notified, parse, query, sync } from './requests.js';
 import { command, step, type Scene, type Stage, type Step } from './scene.js';
 import { inFunction, readSettings, settingChange } from './settings.js';
@@ -19,7 +19,7 @@ function* somehow(stage: Stage, sql: string): Generator<Step, void, void> {
   const { dice } = stage;
   const commands = dice.weighted([
     [8, [sql]],
-    [2, [inFunction(stage, sql)]],
+    [mayRunInFunction(sql) ? 2 : 0, [inFunction(stage, sql)]],
     [1, ['begin', sql, 'commit']],
     [1, ['begin', sql, 'rollback']],
     [1, ['begin', sql, 'select 1 / 0', 'commit']],
@@ -35,24 +35,32 @@ export const settings: Scene = function* (stage) {
 };
 
 /** The parser reads each of these texts by a setting, so clients whose settings differ must not share the statement. */
-export const sharedText: Scene = function* ({ dice }) {
-  const sql = dice.pick([
-    "select extract(epoch from timestamptz '2027-01-08 00:00')",
-    "select extract(month from date '01/02/2027')",
-    "select extract(epoch from interval '-1 2:03:04')",
-    String.raw`select length('a\nb')`,
-    "select length('\xc3\xa9')",
-    'select * from place',
-  ]);
+export const sharedText: Scene = function* (stage) {
+  const { dice, fixture } = stage;
+  const [sql, setting, values] = dice.pick([
+    ["select extract(epoch from timestamptz '2027-01-08 00:00')", 'TimeZone', ['Asia/Tokyo', 'America/New_York']],
+    ["select extract(month from date '01/02/2027')", 'DateStyle', ['DMY', 'MDY']],
+    ["select extract(epoch from interval '-1 2:03:04')", 'IntervalStyle', ['sql_standard', 'postgres']],
+    [String.raw`select length('a\nb')`, 'standard_conforming_strings', ['on', 'off']],
+    ["select length('\xc3\xa9')", 'client_encoding', ['LATIN1', 'UTF8']],
+    ['select * from place', 'search_path', [`${fixture.schema}_a`, `${fixture.schema}_b`]],
+    // the server does not report this one to its client
+    ['select null = null', 'transform_null_equals', ['on', 'off']],
+  ] as const);
   const name = dice.pick(['', 'shared', 'shared']);
-  yield step(close(name), parse(name, momentary(sql)), ...(dice.oneIn(2) ? [describe(name)] : []), sync);
+  const change = `${setting} = '${dice.pick<string>(values)}'`;
+  const before = dice.pick([[], [], [`set ${change}`], ['begin', `set local ${change}`], ['begin', `set ${change}`]]);
+  const isInBatch = dice.oneIn(2);
+  if (!isInBatch) for (const one of before) yield command(stage, one);
+  const start = isInBatch ? before.flatMap((one) => [parse('', one), bind(''), execute()]) : [];
+  yield step(close(name), ...start, parse(name, momentary(sql)), ...(dice.oneIn(2) ? [describe(name)] : []), sync);
   for (let runs = dice.between(1, 3); runs > 0; runs--) yield step(bind(name), execute(), sync);
 };
 
 export const sequences: Scene = function* (stage) {
   const { dice, fixture, session } = stage;
   const [own, shared] = [`'${fixture.schema}.own_${session}'`, `'${fixture.schema}.shared'`];
-  const draw = dice.pick([`select nextval(${own})`, `select nextval(${shared}) > 0, nextval(${own})`]);
+  const draw = `select nextval(${shared}) > 0, nextval(${own})`;
   const read = () => query(dice.pick([`select currval(${own})`, `select currval(${shared}) > 0`, 'select lastval()']));
   if (dice.oneIn(3)) yield* [command(stage, 'begin'), command(stage, draw), step(read()), command(stage, 'commit')];
   else if (dice.oneIn(2)) yield command(stage, draw);
@@ -97,7 +105,7 @@ const temporaryObjects = keeping(({ session }) => ({
     'create temporary table scratch (n int) on commit drop',
     `create or replace function pg_temp.mine() returns int language sql as 'select ${session}'`,
   ],
-  use: ['select * from scratch order by n', `insert into scratch values (${session})`, 'select pg_temp.mine()'],
+  use: ['select * from scratch order by n', `insert into scratch values (${session})`],
   giveUp: ['drop table if exists scratch', 'discard temp'],
 }));
 
@@ -139,4 +147,11 @@ const preparedBySql = keeping(
   },
 );
 
-export const keepingScenes = [locks, temporaryObjects, listening, heldCursors, preparedBySql];
+/** The server refuses a change of this setting once its process has used a temporary table. */
+const temporaryBuffers = keeping(() => ({
+  make: ["set temp_buffers = '2MB'"],
+  use: ['show temp_buffers'],
+  giveUp: ['reset temp_buffers'],
+}));
+
+export const keepingScenes = [locks, temporaryObjects, temporaryBuffers, listening, heldCursors, preparedBySql];

@@ -1,4 +1,5 @@
 /** The SQL that pipelines prepare. Most texts are the same for all clients, so that the pool shares them. */
+import { divisionByParameter } from './allowed.js';
 import type { Dice } from './dice.js';
 import { int4, type Value } from './requests.js';
 import type { Stage } from './scene.js';
@@ -15,7 +16,7 @@ function reading({ dice, fixture: { schema }, session }: Stage): string {
     () => `select ${session} as session, ${dice.between(1, 1_000)} as own`,
     () => 'select $1 as value',
     () => 'select $1::int + 1 as next, $2::text as echo',
-    () => 'select 100 / $1::int as quotient',
+    () => divisionByParameter,
     () => `select n, $1::int from generate_series(1, ${dice.pick([0, 3, 10, 400])}) n`,
     () => `select repeat('r', ${dice.size()}) as long from generate_series(1, 2)`,
     () => `select ${padding(dice.size())} ${session} as padded`,
