@@ -45,9 +45,11 @@ RUN find /etc/apt -name '*.sources' -exec sed -i 's/^Types: deb$/& deb-src/' {} 
  && cd /pgbouncer \
  && eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all dpkg-buildflags --export=sh)" \
  && ./configure --with-cares --with-openssl --disable-debug
+COPY repairs /tmp/repairs
 COPY pgbouncer /tmp/pgbouncer
 RUN cd /pgbouncer \
- && sed -i 's/\r$//' /tmp/pgbouncer/* \
+ && sed -i 's/\r$//' /tmp/repairs/* /tmp/pgbouncer/* \
+ && bash /tmp/repairs/apply.sh /pgbouncer \
  && cp /tmp/pgbouncer/*.c src && cp /tmp/pgbouncer/*.h include \
  && { patch --strip=1 --fuzz=1 --batch --forward --input=/tmp/pgbouncer/hooks.patch \
       || { echo "The pooler's patch does not fit Debian's PgBouncer $(dpkg-parsechangelog --show-field Version). Update pgraft-cluster."; exit 1; } >&2; } \
