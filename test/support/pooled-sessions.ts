@@ -4,7 +4,7 @@
  */
 import { expect } from 'vitest';
 import type { Case } from './pool-cases.js';
-import { bind, execute, flush, parse, query, sync, type Wire } from './wire.js';
+import { bind, copyDone, execute, flush, parse, query, sync, type Wire } from './wire.js';
 
 /** The rows and the errors, as `row …` and `error …`. */
 async function results(client: Wire, ...messages: Buffer[]): Promise<string[]> {
@@ -48,6 +48,7 @@ const settings: Record<string, Case> = {
       ["begin; set work_mem = '11MB'; rollback", 'work_mem', '7MB'],
       ['set role pg_database_owner', 'role', 'pg_database_owner'],
       ['reset app.tenant', 'app.tenant', ''],
+      ["begin; set app.tenant = 'hidden'; set local app.tenant to default; commit", 'app.tenant', 'hidden'],
     ] as const;
     const names = ways.map(([, name]) => setting(name)).join();
     const untouched = await valueOf(other, names);
@@ -66,6 +67,25 @@ const settings: Record<string, Case> = {
     expect(await results(client, ...set('first'), read, ...set('acme'), flush)).toEqual(['row first']);
     expect(await results(other, flush, flush, ...set('Acme'), read)).toEqual(['row Acme']);
     expect(await results(client, read, read)).toEqual(['row acme', 'row acme']);
+  },
+
+  async "a client can neither turn the server's reports off nor send the pool's message"(client, other) {
+    await must(client, "set pgraft_pool.reports = 'off'; set client_min_messages = error; set app.tenant = 'acme'");
+    expect(await valueOf(other, setting('app.tenant'))).toBe('');
+    await must(client, 'listen own');
+    const newClient = Buffer.from('h\0\0\0\x05\0', 'latin1');
+    expect(await results(client, flush, flush, newClient, sync)).toEqual(['error 08P01', 'disconnected']);
+  },
+
+  async "a client whose first message is broken does not leave another's settings to the next"(client, other, open) {
+    const withBody = (type: string) => Buffer.from(`${type}\0\0\0\x05\0`, 'latin1');
+    const next = await open();
+    await must(client, "set app.tenant = 'acme'");
+    expect(await results(other, withBody('S'))).toEqual(['error 08P01', 'disconnected']);
+    expect(await valueOf(next, setting('app.tenant'))).toBe('');
+    const lateFlush = [parse('select'), bind(), execute, sync, copyDone, withBody('H')];
+    expect(await client.askUntil(() => false, ...lateFlush)).toContain('disconnected');
+    expect(await valueOf(next, '1')).toBe('1');
   },
 
   async 'RESET ALL and DISCARD ALL return to the values of the login'(_, other, open) {
@@ -108,14 +128,27 @@ const settings: Record<string, Case> = {
     expect(await inTokyo(...run)).toEqual(['row 08 00:00']);
   },
 
-  async "a function's plan does not keep another client's time zone"(client, _, open) {
+  async "a function's plan does not keep another client's time zone"(client, other, open) {
     const body = `begin return (${midnight}); end`;
     await must(client, `create function pool_midnight() returns text language plpgsql as $$ ${body} $$`);
     const answers: string[] = [];
     for (const name of ['Asia/Tokyo', 'America/New_York'])
       answers.push(await valueOf(await open(zone(name)), 'pool_midnight()'));
+    await must(client, 'select pool_midnight()');
+    const local = "begin; set local time zone 'Asia/Tokyo'; select pool_midnight(); commit";
+    answers.push(...(await results(other, query(local))), await valueOf(client, 'pool_midnight()'));
     await must(client, 'drop function pool_midnight');
-    expect(answers).toEqual(['08 00:00', '08 00:00']);
+    expect(answers).toEqual(['08 00:00', '08 00:00', 'row 08 00:00', '08 00:00']);
+  },
+
+  async "a function's plan does not hide a client's temporary table"(client, other) {
+    const body = 'begin insert into pool_numbers values (-2); end';
+    await must(client, `create function pool_put() returns void language plpgsql as $$ ${body} $$`);
+    await must(client, 'create temp table own () on commit drop');
+    await must(client, 'select pool_put()');
+    await must(other, 'create temp table pool_numbers (i int) on commit drop; select pool_put()');
+    await must(client, 'drop function pool_put');
+    expect(await valueOf(client, 'count(*) from pool_numbers where i = -2')).toBe('1');
   },
 
   async "currval() and lastval() give the client's own value or an error"(client, other) {
@@ -152,6 +185,7 @@ const states = [
   ["do $$ begin execute 'listen own'; end $$", 'count(*) from pg_listening_channels()', 'unlisten *'],
   ['declare own cursor with hold for select', "count(*) from pg_cursors where name = 'own'", 'close own'],
   ['prepare own as select', 'count(*) from pg_prepared_statements where from_sql', 'deallocate own'],
+  ["set idle_session_timeout = '1h'", `(${setting('idle_session_timeout')} = '1h')::int`, 'reset all'],
   [
     "select set_config('app.huge', repeat('x', 100000), false) is null",
     `(length(${setting('app.huge')}) = 100000)::int`,

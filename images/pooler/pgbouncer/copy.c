@@ -10,6 +10,10 @@
  */
 #include "bouncer.h"
 
+/* PostgreSQL's limits for these messages, without their type. */
+#define LONGEST_DATA 0x3ffffffeU
+#define LONGEST_END	 10000U
+
 /* The first request is the COPY.  Returns the next one that is no Sync, or NULL. */
 static const Request *
 after_syncs(PgSocket *server, bool *has_syncs)
@@ -30,6 +34,9 @@ copy_from_client(PgSocket *client, const Message *message)
 	PgSocket *server = client->link;
 	ServerExchange *own;
 
+	/* The server would close the connection, which another client may have by then. */
+	if (message->length - 1 > (message->type == PqMsg_CopyData ? LONGEST_DATA : LONGEST_END))
+		return VERDICT_INVALID;
 	if (server == NULL || request_first(server) == NULL)
 		return VERDICT_DROP;
 	if (message->type == PqMsg_CopyData)

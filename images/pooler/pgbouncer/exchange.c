@@ -17,26 +17,34 @@ exchange_takes(PgSocket *socket, SBufEvent event)
 	return !client->pool->db->admin && !client->replication;
 }
 
+/* PgBouncer reads a connection that has no client, and must find the start of a message there. */
+static bool
+has_passed_all(PgSocket *server)
+{
+	const Stream *stream = &server->exchange.stream;
+
+	return stream_has_sent_all(server) && sbuf_is_empty(&server->sbuf) && stream->remaining == 0 &&
+		   mbuf_written(&stream->held) == 0;
+}
+
 /* Takes the connection from its client, if that is between two transactions and has no state there. */
 void
 exchange_settle(PgSocket *server)
 {
-	const Stream *stream = &server->exchange.stream;
-	PgSocket *client = server->link;
+	ServerExchange *own = server_part(server);
 
-	if (!server_part(server)->is_idle || !stream_has_sent_all(client) || !stream_has_sent_all(server))
+	if (!own->is_idle || !stream_has_sent_all(server->link))
 		return;
-	/* PgBouncer reads the connection from here on, and must find the start of a message. */
-	if (!sbuf_is_empty(&server->sbuf) || stream->remaining > 0 || mbuf_written(&stream->held) > 0)
-		return;
-	if (server_part(server)->is_kept)
-	{
+	/* This stays true while a listener does not read its notifications, so that it cannot delay a switchover. */
+	own->is_settled |= has_passed_all(server);
+	if (own->is_kept && own->is_settled)
 		kept_dismiss_if_due(server);
-		return;
+	else if (!own->is_kept && has_passed_all(server))
+	{
+		/* A connection that is not ready is closed when its client leaves, so only this place makes one ready. */
+		server->ready = true;
+		release_server(server);
 	}
-	/* A connection that is not ready is closed when its client leaves, so only this place makes one ready. */
-	server->ready = true;
-	release_server(server);
 }
 
 static bool

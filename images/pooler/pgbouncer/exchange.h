@@ -88,10 +88,11 @@ typedef struct ClientExchange
 typedef struct ServerExchange
 {
 	struct List requests;
-	uint64_t batch; /* a Sync, Query or FunctionCall ends one; an error skips nothing beyond the next Sync */
-	bool is_idle;	/* it has answered everything, and has no transaction */
-	bool skips;		/* an error has come, and no Sync has followed */
-	bool may_flush; /* it may have answers that it has not sent */
+	uint64_t batch;	 /* a Sync, Query or FunctionCall ends one; an error skips nothing beyond the next Sync */
+	bool is_idle;	 /* it has answered everything, and has no transaction */
+	bool is_settled; /* its client has got those answers, too */
+	bool skips;		 /* an error has come, and no Sync has followed */
+	bool may_flush;	 /* it may have answers that it has not sent */
 
 	bool is_copying;
 	bool executes_last; /* the last request, apart from Syncs, was an Execute */

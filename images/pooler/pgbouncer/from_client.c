@@ -126,6 +126,8 @@ handle_sync(PgSocket *client, const Message *message)
 static Verdict
 handle_request(PgSocket *client, const Message *message)
 {
+	/* From here on the pool's records may be ahead of the server, so the connection must end if the client does. */
+	client->link->ready = false;
 	session_begin(client);
 	/* Between a Bind and its Execute, anything but a Describe may have ended the portal. */
 	if (message->type != PqMsg_Describe && message->type != PqMsg_Execute)
@@ -158,8 +160,11 @@ handle_request(PgSocket *client, const Message *message)
 
 /* A Flush gets no answer, so one that has nothing to flush would take a server connection for ever. */
 static Verdict
-handle_flush(PgSocket *client)
+handle_flush(PgSocket *client, const Message *message)
 {
+	/* The server's error about it could come when another client has the connection. */
+	if (message->length != NEW_HEADER_LEN)
+		return VERDICT_INVALID;
 	if (client->link == NULL || !server_part(client->link)->may_flush)
 		return VERDICT_DROP;
 	server_part(client->link)->may_flush = false;
@@ -181,7 +186,7 @@ handle(PgSocket *client, const Message *message)
 		case PqMsg_FunctionCall:
 			return client->link == NULL ? VERDICT_NEEDS_SERVER : handle_request(client, message);
 		case PqMsg_Flush:
-			return handle_flush(client);
+			return handle_flush(client, message);
 		case PqMsg_CopyData:
 		case PqMsg_CopyDone:
 		case PqMsg_CopyFail:

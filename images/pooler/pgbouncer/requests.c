@@ -26,8 +26,7 @@ request_add(PgSocket *server, char type)
 	request->batch = own->batch;
 	list_init(&request->node);
 	list_append(&own->requests, &request->node);
-	own->is_idle = false;
-	server->ready = false;
+	own->is_idle = own->is_settled = false;
 	if (type == PqMsg_CopyDone)
 		return request;
 	own->batch += request_ends_batch(type);

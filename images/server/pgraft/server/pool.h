@@ -19,8 +19,9 @@ extern void pgraft_pool_install(void);
  * change settings need a transaction.
  */
 extern void pgraft_pool_settings_begin(void);
-/* Has a commit changed a setting since the last pgraft_pool_settings_list()? */
+/* Has a commit changed a setting since the last pgraft_pool_settings_list()?  The first is exact between transactions. */
 extern bool pgraft_pool_settings_have_changed(void);
+extern bool pgraft_pool_settings_were_committed(void);
 /* Between transactions.  Returns false if the settings cannot move to another session. */
 extern bool pgraft_pool_settings_list(StringInfo list);
 /* `startup` and `session` each end at an empty name. */
@@ -38,6 +39,8 @@ extern void pgraft_pool_traces_begin(void);
 extern void pgraft_pool_note_parse(void);
 extern void pgraft_pool_note_temporary_table(void);
 extern void pgraft_pool_note_own_statements(void);
+/* The client's session has become unlike those of the clients before it, so it must not use their plans. */
+extern void pgraft_pool_drop_foreign_plans(void);
 /* Whether the prepared statements have become unfit for other clients since the last call. */
 extern bool pgraft_pool_take_own_statements(void);
 extern void pgraft_pool_forget_client(bool plans_again);
@@ -45,5 +48,6 @@ extern void pgraft_pool_forget_client(bool plans_again);
 /* pool_session.c: a transaction for the work between two of the client's.  An error in it ends the session. */
 extern void pgraft_pool_start_transaction(void);
 extern void pgraft_pool_commit(void);
+extern bool pgraft_pool_has_transaction(void);
 
 #endif

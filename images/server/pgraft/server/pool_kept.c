@@ -9,6 +9,7 @@
 
 #include "access/genam.h"
 #include "access/table.h"
+#include "access/xlog.h"
 #include "catalog/namespace.h"
 #include "catalog/objectaccess.h"
 #include "catalog/pg_depend.h"
@@ -16,6 +17,7 @@
 #include "commands/prepare.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "replication/origin.h"
 #include "storage/ipc.h"
 #include "storage/proc.h"
 #include "tcop/utility.h"
@@ -90,6 +92,11 @@ keep_for_name(Names *names, const char *name, const char *what)
 	MemoryContext before;
 
 	pgraft_pool_keep(what);
+	foreach_ptr(char, known, names->list)
+	{
+		if (strcmp(known, name) == 0)
+			return;
+	}
 	before = MemoryContextSwitchTo(TopMemoryContext);
 	names->list = lappend(names->list, pstrdup(name));
 	names->has_grown = true;
@@ -313,7 +320,7 @@ pgraft_pool_is_kept(bool for_settings)
 	}
 	/* Some state, such as a temporary function, is noticed only here.  It is too late to fail its statement. */
 	if (for_settings || has_statements || has_cursors || has_loaded_library || listens || has_temporary_objects ||
-		has_locks())
+		has_locks() || replorigin_session_origin != InvalidRepOriginId || get_backup_status() != SESSION_BACKUP_NONE)
 		take_place(FATAL, "the state of this session");
 	else
 		free_place(0, 0);
@@ -323,6 +330,8 @@ pgraft_pool_is_kept(bool for_settings)
 void
 pgraft_pool_kept_begin(void)
 {
+	/* A login trigger may have made a temporary table. */
+	must_look = OidIsValid(temporary_schema());
 	before_shmem_exit(free_place, 0);
 	previous_utility_hook = ProcessUtility_hook;
 	ProcessUtility_hook = process_utility;

@@ -71,6 +71,12 @@ pgraft_pool_commit(void)
 	RESUME_INTERRUPTS();
 }
 
+bool
+pgraft_pool_has_transaction(void)
+{
+	return is_quiet;
+}
+
 static void
 remember_settings(const char *list, int length)
 {
@@ -91,6 +97,8 @@ update_settings(void)
 		settings_can_move && (list.len != pools_settings.len || memcmp(list.data, pools_settings.data, list.len) != 0);
 	if (is_news)
 		remember_settings(list.data, list.len);
+	if (is_news || !settings_can_move)
+		pgraft_pool_drop_foreign_plans();
 	if (!settings_can_move)
 		pgraft_pool_note_own_statements();
 	pfree(list.data);

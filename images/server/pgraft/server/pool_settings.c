@@ -10,6 +10,7 @@
 
 #include "access/xact.h"
 #include "miscadmin.h"
+#include "storage/proc.h"
 #include "utils/acl.h"
 #include "utils/guc_tables.h"
 #include "utils/memutils.h"
@@ -28,7 +29,6 @@ typedef struct config_generic Variable;
 static dlist_head *changed_variables;
 static int session_variables; /* how many the last list had */
 static bool have_changed;
-static bool is_restoring;			/* the next commit is ours */
 static StringInfoData login_values; /* of the settings that a client has given at its startup */
 
 static Variable *
@@ -87,11 +87,15 @@ variables_of_session(void)
 	return variables;
 }
 
-/* PostgreSQL refuses another temp_buffers in a session in which any client has used a temporary table. */
+/*
+ * PostgreSQL refuses another temp_buffers in a session in which any client has used a temporary table.  And the timer of
+ * idle_session_timeout would end the session just when the next client gets it.
+ */
 static bool
 anyone_can_set(const Variable *variable)
 {
-	return variable->context == PGC_USERSET && strcmp(variable->name, "temp_buffers") != 0;
+	return variable->context == PGC_USERSET && strcmp(variable->name, "temp_buffers") != 0 &&
+		   (IdleSessionTimeout == 0 || strcmp(variable->name, "idle_session_timeout") != 0);
 }
 
 static bool
@@ -128,13 +132,8 @@ check_commit(XactEvent event, void *unused)
 	int count = 0;
 	dlist_iter at;
 
-	if (event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE)
+	if ((event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE) || pgraft_pool_has_transaction())
 		return;
-	if (is_restoring)
-	{
-		is_restoring = false;
-		return;
-	}
 	dlist_foreach(at, changed_variables)
 	{
 		const Variable *variable = variable_at(at.cur);
@@ -151,8 +150,22 @@ check_commit(XactEvent event, void *unused)
 	have_changed |= count != session_variables;
 }
 
+/* A SET that a SET LOCAL ... TO DEFAULT has hidden is back in the list only after its commit. */
 bool
 pgraft_pool_settings_have_changed(void)
+{
+	int count = 0;
+	dlist_iter at;
+
+	dlist_foreach(at, changed_variables)
+	{
+		count += is_of_session(variable_at(at.cur));
+	}
+	return have_changed || count != session_variables;
+}
+
+bool
+pgraft_pool_settings_were_committed(void)
 {
 	return have_changed;
 }
@@ -213,9 +226,9 @@ set_all(const char *list, GucContext context, GucSource source)
 
 /* A value such as the DateStyle "ISO" changes only a part, and must not get the rest from the client before. */
 static void
-reset_startup(const char *startup)
+reset_startup(const char *startup, GucContext rights)
 {
-	set_all(login_values.data, PGC_SUSET, PGC_S_CLIENT);
+	set_all(login_values.data, rights, PGC_S_CLIENT);
 	foreach_setting(name, value, startup)
 	{
 		bool is_known = false;
@@ -229,18 +242,21 @@ reset_startup(const char *startup)
 	}
 }
 
-/* The startup values get the source that they have in a direct connection, so that RESET returns to them. */
+/*
+ * The startup values get the source that they have in a direct connection, so that RESET returns to them.  Any client
+ * that connects directly can claim to be a pool, so nothing here has more rights than the login.
+ */
 void
 pgraft_pool_settings_restore(const char *startup, const char *session)
 {
-	GucContext rights = superuser_arg(GetAuthenticatedUserId()) ? PGC_SUSET : PGC_USERSET;
+	bool is_superuser = superuser_arg(GetAuthenticatedUserId());
+	GucContext at_startup = is_superuser ? PGC_SU_BACKEND : PGC_BACKEND;
 
 	reset_session();
-	reset_startup(startup);
-	set_all(startup, rights, PGC_S_CLIENT);
-	set_all(session, rights, PGC_S_SESSION);
+	reset_startup(startup, at_startup);
+	set_all(startup, at_startup, PGC_S_CLIENT);
+	set_all(session, is_superuser ? PGC_SUSET : PGC_USERSET, PGC_S_SESSION);
 	session_variables = list_length(variables_of_session());
-	is_restoring = true;
 }
 
 /* The settings of a login trigger become defaults, or the first client would reset them. */

@@ -10,7 +10,6 @@
 #include "catalog/objectaccess.h"
 #include "commands/sequence.h"
 #include "common/pg_prng.h"
-#include "parser/analyze.h"
 #include "utils/fmgroids.h"
 #include "utils/fmgrprotos.h"
 #include "utils/guc_tables.h"
@@ -18,61 +17,90 @@
 
 #include "server/pool.h"
 
-/* These decide what a statement means.  The pool compares the values that last, but cannot see a SET LOCAL. */
-static struct
-{
-	const char *name;
-	bool only_at_parse; /* PostgreSQL plans again by itself, but the text or its result type stays as it was parsed */
-	struct config_generic *variable;
-} readers[] = {
-	{"TimeZone", false, NULL},
-	{"DateStyle", false, NULL},
-	{"IntervalStyle", false, NULL},
-	{"timezone_abbreviations", false, NULL},
-	{"lc_monetary", false, NULL},
-	{"xmloption", false, NULL},
-	{"array_nulls", false, NULL},
-	{"transform_null_equals", false, NULL},
-	{"standard_conforming_strings", true, NULL},
-	{"client_encoding", true, NULL},
-	{"search_path", true, NULL},
-	{"role", true, NULL},
-	{"session_authorization", true, NULL},
-};
+/* These decide what a prepared statement means.  The pool compares the values that last, but cannot see a SET LOCAL. */
+static const char *const parser_names[] = {
+	"standard_conforming_strings", "client_encoding", "search_path", "role",
+	"session_authorization",	   "TimeZone",		  "DateStyle",	 "IntervalStyle"};
+static struct config_generic *parser_variables[lengthof(parser_names)];
 
-static post_parse_analyze_hook_type previous_analyze_hook;
 static object_access_hook_type previous_access_hook;
 static GucRealAssignHook previous_seed_hook;
 
+static bool has_foreign_plans;
 static bool has_own_plans;
 static bool has_own_statements;
 static bool had_temporary_table;
 static bool is_seeded;
 
-/* The SET clause of a function does not count, since it is the same for all clients. */
-static bool
-has_passing_settings(bool is_parse)
+void
+pgraft_pool_drop_foreign_plans(void)
 {
-	for (size_t i = 0; i < lengthof(readers); i++)
-		for (const GucStack *change = readers[i].variable->stack; change != NULL; change = change->prev)
-			if (change->state != GUC_SAVE && (is_parse || !readers[i].only_at_parse))
-				return true;
-	/* A client can commit a change and undo it again before the pool hears of it. */
-	return pgraft_pool_settings_have_changed();
+	if (has_foreign_plans)
+		ResetPlanCache();
+	has_foreign_plans = false;
 }
 
+/* The client's plans now differ from those of the client before it, and from those of the next. */
 static void
-note_analysis(ParseState *state, Query *query, JumbleState *jumble)
+note_own_plans(void)
 {
-	if (previous_analyze_hook)
-		previous_analyze_hook(state, query, jumble);
-	has_own_plans |= has_passing_settings(false);
+	if (pgraft_pool_has_transaction())
+		return;
+	pgraft_pool_drop_foreign_plans();
+	has_own_plans = true;
+}
+
+/*
+ * PostgreSQL reads literals by these settings, and does not plan again when they change.  An assign hook is not told its
+ * variable, so each one needs a function of its own that calls the former hook.
+ */
+/* clang-format off */
+#define FOR_EACH_LITERAL_SETTING(apply) \
+	apply(TimeZone, string, String, const char *) \
+	apply(DateStyle, string, String, const char *) \
+	apply(timezone_abbreviations, string, String, const char *) \
+	apply(lc_monetary, string, String, const char *) \
+	apply(IntervalStyle, enum, Enum, int) \
+	apply(xmloption, enum, Enum, int) \
+	apply(array_nulls, bool, Bool, bool) \
+	apply(transform_null_equals, bool, Bool, bool)
+/* clang-format on */
+
+#define DEFINE_HOOK(name, kind, Kind, Value) \
+	static Guc##Kind##AssignHook previous_##name; \
+	static void assign_own_##name(Value value, void *extra) \
+	{ \
+		if (previous_##name) \
+			previous_##name(value, extra); \
+		note_own_plans(); \
+	}
+
+#define INSTALL_HOOK(name, kind, Kind, Value) \
+	{ \
+		struct config_##kind *variable = (struct config_##kind *) find_option(#name, false, false, ERROR); \
+\
+		previous_##name = variable->assign_hook; \
+		variable->assign_hook = assign_own_##name; \
+	}
+
+FOR_EACH_LITERAL_SETTING(DEFINE_HOOK)
+
+/* The SET clause of a function does not count, since it is the same for all clients. */
+static bool
+parses_under_passing_settings(void)
+{
+	for (size_t i = 0; i < lengthof(parser_variables); i++)
+		for (const GucStack *change = parser_variables[i]->stack; change != NULL; change = change->prev)
+			if (change->state != GUC_SAVE)
+				return true;
+	/* A client can commit a change and undo it again before the pool hears of it. */
+	return pgraft_pool_settings_were_committed();
 }
 
 void
 pgraft_pool_note_parse(void)
 {
-	has_own_statements |= had_temporary_table || has_passing_settings(true);
+	has_own_statements |= had_temporary_table || parses_under_passing_settings();
 }
 
 /* A temporary table hides a permanent one of its name, and another client's may have other columns. */
@@ -80,6 +108,7 @@ void
 pgraft_pool_note_temporary_table(void)
 {
 	had_temporary_table = true;
+	pgraft_pool_drop_foreign_plans();
 }
 
 void
@@ -116,8 +145,9 @@ void
 pgraft_pool_forget_client(bool plans_again)
 {
 	ResetSequenceCaches();
+	has_foreign_plans = true;
 	if (plans_again || has_own_plans)
-		ResetPlanCache();
+		pgraft_pool_drop_foreign_plans();
 	if (is_seeded)
 		DirectFunctionCall1(setseed, Float8GetDatum(2 * pg_prng_double(&pg_global_prng_state) - 1));
 	has_own_plans = had_temporary_table = is_seeded = false;
@@ -128,12 +158,11 @@ pgraft_pool_traces_begin(void)
 {
 	struct config_real *seed = (struct config_real *) find_option("seed", false, false, ERROR);
 
-	for (size_t i = 0; i < lengthof(readers); i++)
-		readers[i].variable = find_option(readers[i].name, false, false, ERROR);
+	for (size_t i = 0; i < lengthof(parser_names); i++)
+		parser_variables[i] = find_option(parser_names[i], false, false, ERROR);
+	FOR_EACH_LITERAL_SETTING(INSTALL_HOOK)
 	previous_seed_hook = seed->assign_hook;
 	seed->assign_hook = note_seed;
-	previous_analyze_hook = post_parse_analyze_hook;
-	post_parse_analyze_hook = note_analysis;
 	previous_access_hook = object_access_hook;
 	object_access_hook = note_function;
 }
