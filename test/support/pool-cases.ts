@@ -6,6 +6,23 @@ import { query, Wire } from './wire.js';
 /** @param open connects one more client */
 export type Case = (client: Wire, other: Wire, open: (more?: pg.ClientConfig) => Promise<Wire>) => Promise<void>;
 
+/** The rows and the errors, as `row …` and `error …`. */
+export async function results(client: Wire, ...messages: Buffer[]): Promise<string[]> {
+  return (await client.ask(...messages)).filter((answer) => /^(row|error|disconnected)/.test(answer));
+}
+
+export async function valueOf(client: Wire, expression: string): Promise<string> {
+  return (await results(client, query(`select ${expression}`))).join().replace(/^row /, '');
+}
+
+export async function must(client: Wire, sql: string): Promise<void> {
+  expect((await results(client, query(sql))).filter((answer) => !answer.startsWith('row '))).toEqual([]);
+}
+
+export const setting = (name: string) => `coalesce(current_setting('${name}', true), '')`;
+export const processOf = async (client: Wire) => valueOf(client, 'pg_backend_pid()');
+export const sharesWith = async (client: Wire, other: Wire) => (await processOf(client)) === (await processOf(other));
+
 export async function withClients(pool: pg.ClientConfig, work: Case): Promise<void> {
   const clients: Wire[] = [];
   const open = async (more: pg.ClientConfig = {}) => {
@@ -30,12 +47,6 @@ const objects = `
 const noObjects = `
   drop table pool_numbers, pool_refusing; drop function pool_refuse; drop sequence pool_sequence`;
 
-async function change(pool: pg.ClientConfig, sql: string): Promise<void> {
-  await withClients(pool, async (client) => {
-    expect((await client.ask(query(sql))).filter((answer) => answer.startsWith('error'))).toEqual([]);
-  });
-}
-
 /**
  * @param pool a login that may create tables, and whose role and database nobody else uses at that pool meanwhile
  * @returns the error of each case that has failed, by the case's title
@@ -45,9 +56,9 @@ export async function failedCases(
   cases: Readonly<Record<string, Case>>,
 ): Promise<Record<string, unknown>> {
   const failed: Record<string, unknown> = {};
-  await change(pool, objects);
+  await withClients(pool, async (client) => must(client, objects));
   for (const [title, work] of Object.entries(cases))
     await withClients(pool, work).catch((error: unknown) => (failed[title] = error));
-  await change(pool, noObjects);
+  await withClients(pool, async (client) => must(client, noObjects));
   return failed;
 }

@@ -3,11 +3,10 @@
  * the importer's process shows that the importer has given its connection back.
  */
 import { expect } from 'vitest';
-import type { Case } from './pool-cases.js';
+import { processOf, type Case } from './pool-cases.js';
 import { bind, copyData, copyDone, execute, parse, query, sync, type Wire } from './wire.js';
 
 const badRow = copyData('no number\n');
-const processOf = async (client: Wire) => (await client.ask(query('select pg_backend_pid()')))[1];
 /** As libpq sends it. The server ignores this Sync if it reads it during the COPY. */
 const byExecute = (table: string) => [parse(`copy ${table} from stdin`), bind(), execute, sync];
 const count = (wanted: string, times = 1) => {

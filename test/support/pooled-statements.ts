@@ -250,7 +250,7 @@ const named: Record<string, Case> = {
 
   async "a batch of known statements gets whole answers, although they cross the pool's buffer"(client, other) {
     const names = Array.from({ length: 12 }, (_, index) => `wide${index}`);
-    const batch = names.flatMap((name) => [parse(`select *, 1 as ${name} from pg_class`, name), describe(name)]);
+    const batch = names.flatMap((name) => [parse(`select *, *, *, 1 as ${name} from pg_class`, name), describe(name)]);
     const first = await other.ask(...batch, sync);
     expect(first.filter((answer) => answer === 'parseComplete')).toHaveLength(names.length);
     expect(await client.ask(...batch, sync)).toEqual(first);

@@ -6,7 +6,7 @@ import { wide } from './eventually.js';
 const text = (value: string | Buffer) => Buffer.concat([Buffer.from(value), Buffer.alloc(1)]);
 const zeros = (count: number) => Buffer.alloc(count);
 
-function message(type: string, ...parts: Buffer[]): Buffer {
+export function message(type: string, ...parts: Buffer[]): Buffer {
   const whole = Buffer.concat([Buffer.from(type), zeros(4), ...parts]);
   whole.writeInt32BE(whole.length - 1, 1);
   return whole;
@@ -61,8 +61,11 @@ export class Wire {
     for (const event of ['message', 'end', 'error']) connection.on(event, () => this.#news.emit('news'));
   }
 
-  static async open(login: pg.ClientConfig): Promise<Wire> {
-    const client = new pg.Client(login);
+  /** @param parameters for the startup message, beside those that the driver knows */
+  static async open(login: pg.ClientConfig, parameters: Readonly<Record<string, string>> = {}): Promise<Wire> {
+    const client = new pg.Client(login) as pg.Client & { getStartupConf(): object };
+    const startup = { ...client.getStartupConf(), ...parameters };
+    client.getStartupConf = () => startup;
     await client.connect();
     return new Wire(client.connection);
   }

@@ -2,7 +2,8 @@
 import { expect } from 'vitest';
 import { failedCases } from '../../support/pool-cases.js';
 import { copyCases } from '../../support/pooled-copies.js';
-import { sessionCases } from '../../support/pooled-sessions.js';
+import { keptCases } from '../../support/pooled-kept.js';
+import { expectNoRightsForFalsePool, settingCases } from '../../support/pooled-settings.js';
 import { statementCases } from '../../support/pooled-statements.js';
 import type { Step } from './step.js';
 
@@ -12,6 +13,7 @@ export const statements: Step = {
   needs: 'serving',
   async take(team) {
     const pool = team.clients.login('shop', team.ports.east.pool);
-    expect(await failedCases(pool, { ...statementCases, ...copyCases, ...sessionCases })).toEqual({});
+    expect(await failedCases(pool, { ...statementCases, ...copyCases, ...settingCases, ...keptCases })).toEqual({});
+    await expectNoRightsForFalsePool(team.clients.login('shop'));
   },
 };

@@ -1,27 +1,11 @@
 /**
- * What a pool must do with the state of its clients' sessions. A pool hands out the server connection that was free last.
- * So in an otherwise quiet pool, clients that take turns share one connection, unless one of them keeps it.
+ * What a pool must do with its clients' settings, and with what those leave on a server connection. A pool hands out the
+ * connection that was free last. So in an otherwise quiet pool, clients that take turns share one connection.
  */
+import type pg from 'pg';
 import { expect } from 'vitest';
-import type { Case } from './pool-cases.js';
-import { bind, copyDone, execute, flush, parse, query, sync, type Wire } from './wire.js';
-
-/** The rows and the errors, as `row …` and `error …`. */
-async function results(client: Wire, ...messages: Buffer[]): Promise<string[]> {
-  return (await client.ask(...messages)).filter((answer) => /^(row|error|disconnected)/.test(answer));
-}
-
-async function valueOf(client: Wire, expression: string): Promise<string> {
-  return (await results(client, query(`select ${expression}`))).join().replace(/^row /, '');
-}
-
-async function must(client: Wire, sql: string): Promise<void> {
-  expect((await results(client, query(sql))).filter((answer) => !answer.startsWith('row '))).toEqual([]);
-}
-
-const setting = (name: string) => `coalesce(current_setting('${name}', true), '')`;
-const processOf = async (client: Wire) => valueOf(client, 'pg_backend_pid()');
-const sharesWith = async (client: Wire, other: Wire) => (await processOf(client)) === (await processOf(other));
+import { must, results, setting, sharesWith, valueOf, type Case } from './pool-cases.js';
+import { bind, copyDone, execute, flush, message, parse, query, sync, Wire } from './wire.js';
 
 /** Runs `work` while `other` holds the server connection that `client` has used last. */
 async function elsewhere<Result>(other: Wire, work: () => Promise<Result>): Promise<Result> {
@@ -35,7 +19,7 @@ const zone = (name: string) => ({ options: `-c TimeZone=${name}` });
 const midnight = "select to_char(timestamptz '2027-01-08 00:00', 'DD HH24:MI')";
 const run = [bind('x'), execute, sync];
 
-const settings: Record<string, Case> = {
+export const settingCases: Record<string, Case> = {
   async 'a setting follows its client and reaches no other, however it was made'(client, other) {
     const long = 'x'.repeat(20_000);
     const ways = [
@@ -73,12 +57,12 @@ const settings: Record<string, Case> = {
     await must(client, "set pgraft_pool.reports = 'off'; set client_min_messages = error; set app.tenant = 'acme'");
     expect(await valueOf(other, setting('app.tenant'))).toBe('');
     await must(client, 'listen own');
-    const newClient = Buffer.from('h\0\0\0\x05\0', 'latin1');
+    const newClient = message('h', Buffer.alloc(1));
     expect(await results(client, flush, flush, newClient, sync)).toEqual(['error 08P01', 'disconnected']);
   },
 
   async "a client whose first message is broken does not leave another's settings to the next"(client, other, open) {
-    const withBody = (type: string) => Buffer.from(`${type}\0\0\0\x05\0`, 'latin1');
+    const withBody = (type: string) => message(type, Buffer.alloc(1));
     const next = await open();
     await must(client, "set app.tenant = 'acme'");
     expect(await results(other, withBody('S'))).toEqual(['error 08P01', 'disconnected']);
@@ -169,94 +153,13 @@ const settings: Record<string, Case> = {
   },
 };
 
-/** How a client creates a state, an expression that is 1 only where the state is, and how the client gives it up. */
-const states = [
-  [
-    'select pg_advisory_lock(7)',
-    "count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()",
-    'select pg_advisory_unlock(7)',
-  ],
-  ['create temp table own (i int primary key)', "count(to_regclass('pg_temp.own'))", 'drop table own'],
-  [
-    'create function pg_temp.own() returns int return 1',
-    "count(*) from pg_proc where proname = 'own' and pronamespace = pg_my_temp_schema()",
-    'discard temp',
-  ],
-  ["do $$ begin execute 'listen own'; end $$", 'count(*) from pg_listening_channels()', 'unlisten *'],
-  ['declare own cursor with hold for select', "count(*) from pg_cursors where name = 'own'", 'close own'],
-  ['prepare own as select', 'count(*) from pg_prepared_statements where from_sql', 'deallocate own'],
-  ["set idle_session_timeout = '1h'", `(${setting('idle_session_timeout')} = '1h')::int`, 'reset all'],
-  [
-    "select set_config('app.huge', repeat('x', 100000), false) is null",
-    `(length(${setting('app.huge')}) = 100000)::int`,
-    'discard all',
-  ],
-] as const;
-
-const kept: Record<string, Case> = {
-  async 'state that cannot move keeps its server connection until the client gives it up'(client, other) {
-    for (const [create, count, giveUp] of states) {
-      await must(client, create);
-      expect([await valueOf(other, count), await valueOf(client, count)], create).toEqual(['0', '1']);
-      expect(await sharesWith(client, other), create).toBe(false);
-      await must(client, giveUp);
-      expect(await sharesWith(client, other), giveUp).toBe(true);
-    }
-  },
-
-  async 'state that ends with its transaction keeps no server connection'(client, other) {
-    for (const sql of [
-      'create temp table own (i serial primary key, t text) on commit drop',
-      'select pg_advisory_xact_lock(7)',
-      'begin; listen own; create temp table own (); declare own cursor with hold for select; rollback',
-    ]) {
-      await must(client, sql);
-      expect(await sharesWith(client, other), sql).toBe(true);
-    }
-  },
-
-  async "a client's lock ends when the client leaves"(client, other) {
-    await must(client, 'select pg_advisory_lock(7)');
-    expect(await valueOf(other, 'pg_try_advisory_lock(7)')).toBe('f');
-    client.end();
-    await must(other, 'select pg_advisory_lock(7), pg_advisory_unlock(7)');
-  },
-
-  async 'a notification reaches the client that listens, and no other'(client, other) {
-    await must(client, 'listen own');
-    expect(await other.ask(query('notify own'))).toEqual(['NOTIFY', 'ready I']);
-    expect(await client.askUntil(({ length }) => length > 0)).toEqual(['notification']);
-  },
-};
-
-export const sessionCases = { ...settings, ...kept };
-
-/** These need every place for kept connections on the server, and a `pool_privileged()` that the superuser has made. */
-export const limitCases: Record<string, Case> = {
-  async 'a setting that the client could not make itself keeps its server connection'(client, other) {
-    await must(client, 'select pool_privileged()');
-    expect(await valueOf(other, setting('deadlock_timeout'))).toBe('1s');
-    expect(await valueOf(client, setting('deadlock_timeout'))).toBe('7s');
-    expect(await sharesWith(client, other)).toBe(false);
-    await must(client, 'reset all');
-    expect(await sharesWith(client, other)).toBe(true);
-  },
-
-  async 'kept connections starve nobody, and beyond their limit the statement fails'(client, other, open) {
-    const limit = Math.floor(Number(await valueOf(client, setting('max_connections'))) / 4);
-    const first = await open();
-    await must(first, 'listen own');
-    for (let count = 1; count < limit; count += 1) await must(await open(), 'listen own');
-    const creations = states.map(([create]) => create).filter((create) => !create.includes('pg_temp.'));
-    for (const create of [...creations, 'select pool_privileged()'])
-      expect((await results(client, query(create))).at(-1), create).toBe('error 53400');
-    await must(client, "set app.tenant = 'acme'; create temp table own (i serial primary key) on commit drop");
-    expect(await sharesWith(client, other)).toBe(true);
-    await must(first, 'unlisten *');
-    await must(client, 'listen own');
-  },
-};
-
-export const privilegedFunction = `
-  create function pool_privileged() returns text language sql security definer
-  return set_config('deadlock_timeout', '7s', false)`;
+/** Nothing proves to a server that a client is a pool, so the pool's message must give a direct client no more rights. */
+export async function expectNoRightsForFalsePool(direct: pg.ClientConfig): Promise<void> {
+  const name = 'plpgsql.variable_conflict';
+  const client = await Wire.open({ ...direct, options: `-c ${name}=use_column` }, { 'pgraft_pool.reports': '1' });
+  const newClient = (startup: string) => [flush, flush, message('h', Buffer.from(`\x01${startup}\0\0`))];
+  const show = query(`do $$ begin end $$; select ${setting(name)}`);
+  const answers = await results(client, ...newClient(`${name}\0error\0`), ...newClient(''), show);
+  client.end();
+  expect(answers).toEqual(['row error']);
+}
