@@ -31,7 +31,8 @@ async function nodePostgres(named) {
 }
 
 async function postgres() {
-  const sql = (await import('postgres')).default(url, { max: 1 });
+  // By default it prints a server's warning on standard output, where its lines would be taken for answers.
+  const sql = (await import('postgres')).default(url, { max: 1, onnotice: console.error });
   // unsafe() takes a statement as text. With `prepare`, it does what a tagged template does.
   const askIn = (session) => (text, id) => session.unsafe(text, [id], { prepare: true });
   const transaction = (work) => sql.begin((session) => work(askIn(session)));
