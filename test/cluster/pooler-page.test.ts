@@ -76,19 +76,6 @@ describe('the pool, as its page describes it,', () => {
     },
   );
 
-  it("keeps a quarter of the server's connections at most, and serves the other clients all the same", async () => {
-    const listeners = [];
-    for (let count = 0; count < 25; count += 1) {
-      listeners.push(await connect());
-      await listeners.at(-1)?.query('listen news');
-    }
-    const late = await connect();
-    await expect(late.query('listen news')).rejects.toMatchObject({ code: '53400' });
-    expect(await holds(late, 'exists (select from pg_listening_channels())')).toBe(false);
-    await listeners[0]?.query('unlisten news');
-    await late.query('listen news');
-  });
-
   it('passes on nothing that ends with its transaction, and keeps the time zone with its client', async () => {
     const client = await connect();
     await client.query(`begin; set local role tenant; select set_config('app.tenant', 'a', true), pg_advisory_xact_lock(1);

@@ -4,6 +4,8 @@ import { ClusterProject } from '../support/cluster-project.js';
 import { Writers } from '../support/writers.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
+import { failedCases } from '../support/pool-cases.js';
+import { limitCases, privilegedFunction } from '../support/pooled-sessions.js';
 import { docker, dockerLines } from '../support/shell.js';
 import { ask, throughPoolers } from './pooler-clients.js';
 import { sessionChangesSuite } from './session-address.js';
@@ -55,6 +57,12 @@ describe('a cluster with poolers', () => {
     // twice, because new connections alternate between the standbys
     const { stdout } = await shell(`${cancel}; ${cancel}`, ...options);
     expect(stdout.match(/canceling statement due to user request/g), stdout).toHaveLength(2);
+  });
+
+  it('limits the connections that stay with one client', async () => {
+    await project.sqlAtPrimary(privilegedFunction, 'app');
+    const { hostname: host, port, username: user, password } = new URL(await url());
+    expect(await failedCases({ host, port: Number(port), user, password, database: 'app' }, limitCases)).toEqual({});
   });
 
   it('keeps its other clients when one vanishes in the middle of a large result', async () => {
