@@ -12,8 +12,8 @@ import { hasAnswer, type Exchange } from './transcript.js';
 const mark = '/* momentary */ ';
 
 /**
- * A pool may parse a statement again at a later use. This marks one whose meaning depends on the settings or the temporary
- * objects of that moment. It is not used again after these may have changed.
+ * A pool may parse a statement again at a later use. This marks one whose meaning depends on the settings, the cursors or the
+ * temporary objects of that moment. It is not used again after these may have changed.
  */
 export const momentary = (sql: string) => mark + sql;
 export const isMomentary = (sql: string) => sql.includes(mark);
@@ -96,6 +96,12 @@ export const allowances: readonly Allowance[] = [
       usesStatement(difference) && difference.direct.status === 'E' && hasAnswer(difference.pool, 'E25P02'),
   },
   {
+    name: "a Describe that parses its statement again takes the transaction's snapshot",
+    applies: ({ pool, earlier }) =>
+      hasAnswer(pool, 'E25001|SERROR|MSET TRANSACTION') &&
+      earlier.slice(earlier.findLastIndex((one) => hasAnswer(one, 'ZI')) + 1).some((one) => hasAnswer(one, 't')),
+  },
+  {
     name: 'a Parse behind an unanswered Execute replaces a statement',
     applies: (difference) =>
       hasAnswer(difference.direct, 'E42P05') &&
@@ -106,7 +112,7 @@ export const allowances: readonly Allowance[] = [
     name: 'a statement outlives a DEALLOCATE ALL or DISCARD ALL until that is answered',
     applies: (difference) =>
       hasAnswer(difference.direct, 'E26000') &&
-      usesStatement(difference) &&
+      (usesStatement(difference) || hasAnswer(difference.pool, 'CDEALLOCATE')) &&
       unanswered(difference).some((one) => hasAnswer(one, 'CDEALLOCATE ALL') || hasAnswer(one, 'CDISCARD ALL')),
   },
   {

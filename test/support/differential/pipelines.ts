@@ -1,5 +1,5 @@
 /** The scenes of the simple and the extended protocol. */
-import { isMomentary, mayHaveTextParameter, mayShareQuery } from './allowed.js';
+import { isMomentary, mayHaveTextParameter, mayShareQuery, momentary } from './allowed.js';
 import {
   bind,
   close,
@@ -40,7 +40,11 @@ function preparedIn({ exchanges }: Transcript): Map<string, string> {
 /** Draws the parts of one pipeline. Most of them are meant to succeed, and some use a name that is missing or taken. */
 class Pipeline {
   readonly #prepared: Map<string, string>;
-  #portal = '';
+  /**
+   * The last named portal. The unnamed one is only used behind its Bind: after a failed Query in a transaction, an Execute
+   * of it can crash PostgreSQL 17.12.
+   */
+  #portal = 'p1';
 
   constructor(private readonly stage: Stage) {
     this.#prepared = preparedIn(stage.transcript);
@@ -94,7 +98,8 @@ class Pipeline {
 
   #run(name: string): Request[] {
     const { dice } = this.stage;
-    const portal = (this.#portal = dice.pick(portals));
+    const portal = dice.pick(portals);
+    if (portal !== '') this.#portal = portal;
     return [
       ...(portal !== '' && !dice.oneIn(8) ? [closePortal(portal)] : []),
       bind(name, portal, valuesFor(dice, this.#prepared.get(name) ?? ''), dice.oneIn(6)),
@@ -145,9 +150,20 @@ export const cursors: Scene = function* (stage) {
     ? step(parse('', rows), bind('', 'piecewise'), sync)
     : command(stage, `declare piecewise cursor for ${rows}`);
   for (let reads = dice.between(1, 4); reads > 0; reads--)
-    yield dice.oneIn(3) ? command(stage, 'fetch 3 from piecewise') : step(execute('piecewise', 7), sync);
+    yield dice.oneIn(3) ? command(stage, momentary('fetch 3 from piecewise')) : step(execute('piecewise', 7), sync);
   yield command(stage, dice.pick(['commit', 'rollback']));
   if (dice.oneIn(3)) yield step(execute('piecewise'), sync);
+};
+
+/** The unnamed portal is read across a Flush or, in a transaction, across a Sync. */
+export const suspendedPortal: Scene = function* (stage) {
+  const { dice, session, transcript } = stage;
+  const pause = dice.pick([flush, sync]);
+  if (pause === sync) yield command(stage, 'begin');
+  yield step(parse('', `select n, ${session} from generate_series(1, 9) n`), bind(''), pause);
+  const isBound = hasAnswer(transcript.exchanges.at(-2), '2');
+  for (let reads = isBound ? dice.between(1, 4) : 0; reads > 0; reads--) yield step(execute('', 3), pause);
+  yield step(sync);
 };
 
 /** A server connection keeps 200 statements, so the pool has to close some and to prepare them again. */

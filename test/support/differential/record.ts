@@ -4,7 +4,16 @@ import { copyIn, unfinishedCopy } from './copying.js';
 import { Dice } from './dice.js';
 import type { Fixture } from './fixture.js';
 import { Line, type Parameters } from './line.js';
-import { cursors, deallocate, manyStatements, pipeline, simple, transaction, wideBatch } from './pipelines.js';
+import {
+  cursors,
+  deallocate,
+  manyStatements,
+  pipeline,
+  simple,
+  suspendedPortal,
+  transaction,
+  wideBatch,
+} from './pipelines.js';
 import { shownHistory } from './report.js';
 import { bind, execute, flush, parse, query, sync, terminate } from './requests.js';
 import { command, step, type Scene, type Stage, type Step } from './scene.js';
@@ -49,6 +58,7 @@ function* scenes(stage: Stage): Generator<Step, void, void> {
     [2, transaction],
     [1, deallocate],
     [1, cursors],
+    [1, suspendedPortal],
     [1, wideBatch],
     [4, copyIn],
     ...(hasState ? ofState : []),
