@@ -5,7 +5,7 @@ import { Writers } from '../support/writers.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { failedCases } from '../support/pool-cases.js';
-import { limitCases, privilegedFunction } from '../support/pooled-sessions.js';
+import { limitCases, privilegedFunction } from '../support/pooled-kept.js';
 import { docker, dockerLines } from '../support/shell.js';
 import { ask, throughPoolers } from './pooler-clients.js';
 import { sessionChangesSuite } from './session-address.js';
