@@ -61,6 +61,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'bad-input examples first-steps foreign-files hardening package page pooler pooler-logins pooler-page pooler-switchover shared-defaults terminals',
     ),
   },
+  'pooler-differential': { long: ['cluster/pooler-differential'] },
   'shown-output': { long: ['cluster/shown-output'] },
   patching: { long: ['cluster/patching'] },
   'ordinary-work': { long: ['cluster/ordinary-work'] },

@@ -45,6 +45,7 @@ export const suites: readonly Suite[] = [
       ...inside('cluster', 'access client-certificates pooler-logins role-sessions roles team-secrets tls'),
       ...inside('extension/server', 'catalog-exceptions catalog-extensions catalog-jobs catalog-packages tls'),
       'cluster/clients/drivers',
+      'cluster/pooler-differential',
       'extension/node/access',
       'extension/pooler/kept-connections',
       'hosts/access',
