@@ -7,7 +7,7 @@ import pg from 'pg';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { ClusterProject, Context } from '../support/cluster-project.js';
 import { eventually, wide } from '../support/eventually.js';
-import { docker, mustRun } from '../support/shell.js';
+import { docker, mustRun, run } from '../support/shell.js';
 import { ask, throughPoolers } from './pooler-clients.js';
 
 const servers = ['primary', 'replica1', 'replica2'];
@@ -96,6 +96,21 @@ export function keptClientsSuite(project: () => ClusterProject, context: Context
       expect(await shared.value("select current_setting('app.tenant') || n from kept_rows")).toBe('a1');
     });
 
+    it('blocks no switchover when it has stopped reading its notifications', async () => {
+      const { client, value } = await open(writes, 'listen flood');
+      const activity = `select wait_event from pg_stat_activity where pid = ${Number(await value('select pg_backend_pid()'))}`;
+      const stream = client.connection.stream.pause();
+      try {
+        // 105 MB, because the sockets on the way can take some 70
+        await ask(writes, `select count(pg_notify('flood', n || repeat('x', 7000))) from generate_series(1, 15000) n`);
+        const look = async () => project().sqlAtPrimary(activity);
+        await eventually('its server to wait for it', look, (event) => event === 'ClientWrite', wide);
+        await succeeds('switchover');
+      } finally {
+        stream.destroy();
+      }
+    });
+
     it('may finish its transaction during a hold, and stays if the hold ends first', async () => {
       const [idle, early, late] = [await keep(writes), await keep(writes), await keep(writes)];
       for (const { client } of [early, late]) await client.query('begin; insert into kept_rows values (2)');
@@ -177,10 +192,10 @@ export function keptClientsSuite(project: () => ClusterProject, context: Context
 
     it('lets the poolers end by themselves when a deploy replaces them', async () => {
       const kept = [await keep(writes), await keep(reads)];
-      const waiting = mustRun('docker', ['wait', project().container('rw'), project().container('ro')], patience);
+      const waiting = ['rw', 'ro'].map(async (name) => run('docker', ['wait', project().container(name)], patience));
       await deploy({ sharedMemory: 1024, pooler: { connections: 5 } });
       // Docker kills one that takes ten seconds, which gives 137
-      expect((await waiting).stdout).toBe('0\n0\n');
+      expect((await Promise.all(waiting)).map(({ output }) => output)).toEqual(['0\n', '0\n']);
       for (const one of kept) expect(await one.end()).toBe(dismissed);
     }, 600_000);
   });

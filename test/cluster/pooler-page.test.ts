@@ -111,14 +111,17 @@ describe('the pool, as its page describes it,', () => {
     expect(await ask(pool, "select to_regclass('written')::text")).toBe('written');
   });
 
-  it("fails a new client's prepared statement after ADD COLUMN, until reconnect", async () => {
-    const select = async () => (await connect()).query({ name: 'all', text: 'select * from grown' });
+  it('fails a prepared statement after ADD COLUMN, until it is prepared again or until reconnect', async () => {
+    const first = await connect();
+    const select = async (client = first) => client.query({ name: 'all', text: 'select * from grown' });
     await sql('create table grown (a int); grant select on grown to app');
     await select();
     await sql('alter table grown add b int');
     await expect(select()).rejects.toThrow('cached plan must not change result type');
     await reconnect();
     expect((await select()).fields).toHaveLength(2);
+    await sql('alter table grown add c int');
+    expect((await select(await connect())).fields).toHaveLength(3);
   });
 
   it('reconnects without an error for any client', async () => {

@@ -78,13 +78,17 @@ async function backendsOf(
   }
 }
 
-/** A transaction that has failed has no xact_start, and keeps its connection until the client rolls it back. */
+/**
+ * A transaction that has failed has no xact_start, and keeps its connection until the client rolls it back. An idle session
+ * has an xact_start while it sends notifications, which lasts for as long as its client does not read them.
+ */
 const sessionsQuery = `
   select pid, pid || ' ' || began as key, seconds,
          format('%s%s has a transaction open for %s s, process %s', usename, ' (' || nullif(application_name, '') || ')',
                 seconds::int, pid) as who
     from pg_stat_activity,
-         lateral (select coalesce(xact_start, case when state like 'idle in transaction%' then state_change end)) a (began),
+         lateral (select case when state like 'idle in transaction%' then coalesce(xact_start, state_change)
+                              when state <> 'idle' then xact_start end) a (began),
          lateral (select extract(epoch from clock_timestamp() - began)::float8) b (seconds)
    where backend_type = 'client backend' and usename <> 'pgraft_pooler'
      and (pid = any($1::int[]) or client_addr = $2::inet)`;
