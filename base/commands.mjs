@@ -94,6 +94,9 @@ export function expectCommand(name) {
 /** What messages call the user's directory. */
 export const projectNoun = isInstalled ? 'directory' : 'checkout';
 
+/** The package is not on npm. Without this flag, npx would run a stranger's package of its name, with the user's secrets. */
+export const installedProgram = 'npx --no-install pgraft-cluster';
+
 /**
  * A command as this user types it, for messages.
  *
@@ -101,7 +104,7 @@ export const projectNoun = isInstalled ? 'directory' : 'checkout';
  * @param {string[]} args as they are typed in a shell
  */
 export function commandName(name, ...args) {
-  if (isInstalled) return ['npx pgraft-cluster', name, ...args].join(' ');
+  if (isInstalled) return [installedProgram, name, ...args].join(' ');
   return npmScript(name === 'start' ? 'npm start' : `npm run ${name}`, args);
 }
 

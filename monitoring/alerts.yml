@@ -15,7 +15,7 @@ groups:
           summary: Nobody can write to cluster {{ $labels.cluster }}
           description: >-
             No server accepts commits. A failover takes seconds, so a majority of the servers is down, or cut off from the others.
-            npx pgraft-cluster status says which and why; npx pgraft-cluster start starts what was stopped.
+            npx --no-install pgraft-cluster status says which and why; npx --no-install pgraft-cluster start starts what was stopped.
 
       - alert: PgraftServerDown
         expr: up{job="pgraft"} == 0
@@ -24,8 +24,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is down'
           description: >-
-            The container is stopped, paused or cut off, and the cluster goes on without it. npx pgraft-cluster status says which;
-            npx pgraft-cluster start starts it again. After that it catches up by itself.
+            The container is stopped, paused or cut off, and the cluster goes on without it. npx --no-install pgraft-cluster status says which;
+            npx --no-install pgraft-cluster start starts it again. After that it catches up by itself.
 
       - alert: PgraftServerNotServing
         expr: max by (cluster, instance) (pgraft_role{role=~"promoting|rejoining|waiting"}) == 1
@@ -34,7 +34,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} runs, and has not come back into service'
           description: >-
-            It is neither the primary nor a standby that replicates. A copy of a large database takes its time: npx pgraft-cluster status shows
+            It is neither the primary nor a standby that replicates. A copy of a large database takes its time: npx --no-install pgraft-cluster status shows
             how far it is, or what it waits for.
 
       - alert: PgraftFailoverUnsafe
@@ -48,7 +48,7 @@ groups:
         annotations:
           summary: The next failure would be an outage of cluster {{ $labels.cluster }}
           description: >-
-            If {{ $labels.instance }} failed now, no other server would take over ({{ $labels.reason }}). npx pgraft-cluster status says
+            If {{ $labels.instance }} failed now, no other server would take over ({{ $labels.reason }}). npx --no-install pgraft-cluster status says
             under Failover what is missing. Usually a server is down: bring it back before you do anything else to the cluster.
 
       - alert: PgraftStandbyClusterLags
@@ -59,7 +59,7 @@ groups:
           summary: '{{ $labels.instance }} lags behind the source of standby cluster {{ $labels.cluster }}'
           description: >-
             Archived WAL has waited more than five minutes beyond the declared delay, so a promotion would take longer or lose more.
-            npx pgraft-cluster status says whether the replay is slow, or the archive cannot be read.
+            npx --no-install pgraft-cluster status says whether the replay is slow, or the archive cannot be read.
 
       - alert: PgraftStandbyClusterNotFollowing
         expr: pgraft_standby_cluster_following == 0
@@ -68,8 +68,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not follow the source of standby cluster {{ $labels.cluster }}'
           description: >-
-            It serves no reads, or gets no further WAL. npx pgraft-cluster status says why. After a new archive of the source, or a failover
-            that has abandoned archived WAL, npx pgraft-cluster follow restores it.
+            It serves no reads, or gets no further WAL. npx --no-install pgraft-cluster status says why. After a new archive of the source, or a failover
+            that has abandoned archived WAL, npx --no-install pgraft-cluster follow restores it.
 
       - alert: PgraftStandbyClusterNotReady
         # the servers measure every five minutes; PgraftStandbyClusterNotFollowing covers the archive
@@ -79,7 +79,7 @@ groups:
         annotations:
           summary: Standby cluster {{ $labels.cluster }} lacks {{ $labels.what }} to take over
           description: >-
-            Its source was deployed with something that it does not declare, or its own backup store takes no file. npx pgraft-cluster status
+            Its source was deployed with something that it does not declare, or its own backup store takes no file. npx --no-install pgraft-cluster status
             names what is missing. Declare that here too, and deploy now: after the loss of the source, it would prolong the outage.
 
       - alert: PgraftLinkBroken
@@ -89,7 +89,7 @@ groups:
         annotations:
           summary: '{{ $labels.from }} does not reach the {{ $labels.port }} port of {{ $labels.to }} in cluster {{ $labels.cluster }}'
           description: >-
-            Both servers run, so check the firewalls and routes between them. npx pgraft-cluster status names the port, and says whether a
+            Both servers run, so check the firewalls and routes between them. npx --no-install pgraft-cluster status names the port, and says whether a
             failover would still work.
 
       - alert: PgraftRepeatedFailovers
@@ -100,7 +100,7 @@ groups:
           summary: Cluster {{ $labels.cluster }} has elected a leader {{ $value }} times in half an hour
           description: >-
             Unless these were your switchovers or deploys, the primary keeps failing, and clients lose their open transactions each time.
-            npx pgraft-cluster status names the cause. A common one is a statement that exceeds the setting memory.
+            npx --no-install pgraft-cluster status names the cause. A common one is a statement that exceeds the setting memory.
 
       - alert: PgraftStandbyLags
         expr: pgraft_standby_lag_bytes > 64 * 1024 * 1024
@@ -120,7 +120,7 @@ groups:
           summary: '{{ $labels.application_name }} has {{ $value | humanize1024 }}B of WAL to replay'
           description: >-
             Reads there are out of date, and a failover to it would take longer. Often a long query on that standby holds replay up:
-            npx pgraft-cluster status names the session.
+            npx --no-install pgraft-cluster status names the session.
 
       - alert: PgraftSlotLost
         expr: max by (cluster) (pgraft_logical_slots_lost) > 0
@@ -128,7 +128,7 @@ groups:
         annotations:
           summary: Cluster {{ $labels.cluster }} has lost a logical slot
           description: >-
-            Its consumer may have missed changes, even if it runs on with a new slot. npx pgraft-cluster status names the slot, the cause, and the
+            Its consumer may have missed changes, even if it runs on with a new slot. npx --no-install pgraft-cluster status names the slot, the cause, and the
             statement that acknowledges the loss once the consumer has copied its tables again.
 
       - alert: PgraftSlotUnsafe
@@ -138,7 +138,7 @@ groups:
         annotations:
           summary: A failover of cluster {{ $labels.cluster }} can lose a logical slot
           description: >-
-            A standby has no copy of it: the slot was made without failover, or its consumer confirms nothing. npx pgraft-cluster status names
+            A standby has no copy of it: the slot was made without failover, or its consumer confirms nothing. npx --no-install pgraft-cluster status names
             the slot and the standby. Start the consumer, or drop the slot.
 
       - alert: PgraftSlotLags
@@ -148,7 +148,7 @@ groups:
         annotations:
           summary: A logical slot of cluster {{ $labels.cluster }} holds {{ $value | humanizePercentage }} of the WAL that it may
           description: >-
-            Its consumer is down or slow, and at 100% the slot is lost. npx pgraft-cluster status has each slot's lag. Start the consumer, raise
+            Its consumer is down or slow, and at 100% the slot is lost. npx --no-install pgraft-cluster status has each slot's lag. Start the consumer, raise
             max_slot_wal_keep_size if the disk has room, or drop the slot.
 
       - alert: PgraftArchivingLate
@@ -167,7 +167,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The last backup of cluster {{ $labels.cluster }} failed
-          description: npx pgraft-cluster status has the error. When its cause is gone, npx pgraft-cluster backup makes one now.
+          description: npx --no-install pgraft-cluster status has the error. When its cause is gone, npx --no-install pgraft-cluster backup makes one now.
 
       - alert: PgraftBackupDamaged
         # no delay: the primary soon makes a backup that ends it, and the store has lost files all the same
@@ -176,8 +176,8 @@ groups:
         annotations:
           summary: The newest commits of cluster {{ $labels.cluster }} cannot be restored
           description: >-
-            The archive is missing, lacks WAL or a file of a backup, or a rehearsal has failed. npx pgraft-cluster status names the fault and
-            what can still be restored. Find out what removes or changes files in the backup store; npx pgraft-cluster backup makes an intact backup.
+            The archive is missing, lacks WAL or a file of a backup, or a rehearsal has failed. npx --no-install pgraft-cluster status names the fault and
+            what can still be restored. Find out what removes or changes files in the backup store; npx --no-install pgraft-cluster backup makes an intact backup.
 
       - alert: PgraftRecoveryFilesAtRisk
         # the primary tries again each minute
@@ -188,7 +188,7 @@ groups:
           summary: The backup store of cluster {{ $labels.cluster }} may lack a file that a recovery needs
           description: >-
             The primary cannot list, read or write the sealed key, the description, a password or a history file of the archive. Without the key,
-            no backup can be read once the servers are lost. npx pgraft-cluster status names the file and the cause.
+            no backup can be read once the servers are lost. npx --no-install pgraft-cluster status names the file and the cause.
 
       - alert: PgraftBackupMissing
         # for a schedule of one a day at least; remove this rule where backups are made by hand. Clusters without the setting `backup` have no such metric
@@ -198,7 +198,7 @@ groups:
         annotations:
           summary: Cluster {{ $labels.cluster }} has had no backup for more than a day
           description: >-
-            The last one is older than the schedule asks for, or there is none. npx pgraft-cluster backups lists them; npx pgraft-cluster backup makes one,
+            The last one is older than the schedule asks for, or there is none. npx --no-install pgraft-cluster backups lists them; npx --no-install pgraft-cluster backup makes one,
             or says why that fails.
 
       - alert: PgraftDiskNearlyFull
@@ -229,7 +229,7 @@ groups:
         annotations:
           summary: Cluster {{ $labels.cluster }} has unfrozen rows that are {{ $value | humanize }} transactions old
           description: >-
-            Writes stop at two billion. npx pgraft-cluster status names what holds vacuum back: an open or prepared transaction, or a slot.
+            Writes stop at two billion. npx --no-install pgraft-cluster status names what holds vacuum back: an open or prepared transaction, or a slot.
             End that, then vacuum the database with the highest age(datfrozenxid).
 
       - alert: PgraftCertificateExpires
@@ -242,7 +242,7 @@ groups:
         annotations:
           summary: The TLS certificate of cluster {{ $labels.cluster }} expires in {{ $value | humanizeDuration }}
           description: >-
-            Clients that verify it fail from then on. npx pgraft-cluster start renews one of the cluster's CA. For your own, replace the files
+            Clients that verify it fail from then on. npx --no-install pgraft-cluster start renews one of the cluster's CA. For your own, replace the files
             that tls names, then deploy.
 
       - alert: PgraftConnectionsNearlyUsedUp
@@ -267,7 +267,7 @@ groups:
         annotations:
           summary: '{{ $labels.pooler }} does not reach the primary of cluster {{ $labels.cluster }}'
           description: >-
-            Its clients hang or are refused, even if its ports accept connections. npx pgraft-cluster start starts a pooler that is stopped, and
+            Its clients hang or are refused, even if its ports accept connections. npx --no-install pgraft-cluster start starts a pooler that is stopped, and
             configures it again. With hosts, check that the firewall of the primary's machine admits the other machines and its own containers
             to the ports of PostgreSQL and of the health checks.
 
@@ -281,5 +281,5 @@ groups:
         annotations:
           summary: PostgreSQL's metrics of {{ $labels.instance }} are missing
           description: >-
-            The server serves, but alerts about archiving, backups and connections are blind. npx pgraft-cluster start starts the exporter,
+            The server serves, but alerts about archiving, backups and connections are blind. npx --no-install pgraft-cluster start starts the exporter,
             or configures it again with a new password; the log of its container has the error.

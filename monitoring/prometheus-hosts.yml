@@ -1,6 +1,6 @@
 # Scrape configuration of Prometheus for a cluster named pgraft on three machines (`hosts`); docs/guide/monitoring.md says how to use it.
 #
-# Write each machine's address and the name of its server below, or use `npx pgraft-cluster targets`. The exporters need `bindAddress: machine`.
+# Write each machine's address and the name of its server below, or use `npx --no-install pgraft-cluster targets`. The exporters need `bindAddress: machine`.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -32,7 +32,7 @@ class ShopStack extends TerraformStack {
     });
     // Pull requests read the state, so this URL has no password. For the application's secret store, this command prints
     // it with the password, and writes the CA to .pgraft/shop-production/ca.crt:
-    //   PGRAFT_PREFIX=shop-production npx pgraft-cluster url --ca /etc/shop/ca.crt
+    //   PGRAFT_PREFIX=shop-production npx --no-install pgraft-cluster url --ca /etc/shop/ca.crt
     new TerraformOutput(this, 'url', { value: db.url('read-write', { ca: '/etc/shop/ca.crt' }) });
   }
 }

@@ -1,4 +1,4 @@
-/** A web application with its database. After `npx cdktf deploy` it answers on http://127.0.0.1:8080. */
+/** A web application with its database. After `npx --no-install cdktf deploy` it answers on http://127.0.0.1:8080. */
 import { Container } from '@cdktf/provider-docker/lib/container/index.js';
 import { Image } from '@cdktf/provider-docker/lib/image/index.js';
 import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';

@@ -1,4 +1,5 @@
 /** What the user has to do after `init`. Pure. */
+import { installedProgram } from '../../base/commands.mjs';
 import { keyFile } from './age-key.js';
 import { firewallPaths } from './firewall.js';
 import type { Project } from './values.js';
@@ -15,8 +16,6 @@ export interface Circumstances {
   readonly isPackageOutside: boolean;
 }
 
-/** The package is not on npm. Without this flag, npx would run a stranger's package of its name, with the user's secrets. */
-const program = 'npx --no-install pgraft-cluster';
 const manual = 'node_modules/pgraft-cluster/';
 
 export function nextSteps(project: Project, circumstances: Circumstances): string[] {
@@ -55,7 +54,7 @@ function stepsOf(project: Project, { manager, hasNewPackages, hasKey, isPackageO
     firewall === undefined
       ? "Close the machines' ports, which are open to all who reach them. init writes the rules if you add --firewall."
       : `Install ${firewallPaths.rules} and ${firewallPaths.unit} on each machine.`;
-  const deploy = [...variables.map((name) => `${name}=…`), program, 'deploy'].join(' ');
+  const deploy = [...variables.map((name) => `${name}=…`), installedProgram, 'deploy'].join(' ');
   return [
     hasNewPackages && ['Install the packages that were added to package.json:', `${manager} install`],
     hosts !== undefined && ['Install Docker on each machine. See docs/guide/production.md#1-prepare-the-machines.'],
@@ -75,6 +74,6 @@ function stepsOf(project: Project, { manager, hasNewPackages, hasKey, isPackageO
     ],
     ci !== undefined && ['Give the workflow its secrets. See docs/guide/team.md#2-give-the-secrets-to-main-alone.'],
     ci !== undefined && ['Commit the files, and push them to the branch main. The workflow then creates the cluster.'],
-    ['Look at its status:', `${program} status`],
+    ['Look at its status:', `${installedProgram} status`],
   ].filter((step) => step !== false);
 }

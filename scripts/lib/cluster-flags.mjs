@@ -17,7 +17,7 @@ export const mostNodes = 9;
 
 const actions = /** @type {const} */ (['init', 'status', 'destroy']);
 
-export const usage = `Usage: npx pgraft-cluster <command> [arguments]
+export const usage = `Usage: npx --no-install pgraft-cluster <command> [arguments]
 
 Deploy and operate a highly available PostgreSQL cluster. Run the commands in the directory of your CDKTF app.
 
@@ -34,7 +34,7 @@ In your own stack, the cluster's settings are the props of PgraftCluster. A stan
 without a CDKTF app. It takes its settings from the context in cdktf.json, or from PGRAFT_* variables.
 
 For a standalone cluster, three commands have a second form:
-  npx pgraft_cluster --docker (--init [--nodes N] | --status | --destroy)
+  npx --no-install pgraft_cluster --docker (--init [--nodes N] | --status | --destroy)
 
   --init           create the cluster and wait until it is healthy; a healthy cluster is left as it is
   --nodes N        with --init: create N servers, from 1 to ${mostNodes} (default: the setting "nodes", or 3);
@@ -71,7 +71,7 @@ export function readClusterFlags(args) {
   if (action === undefined)
     throw new SetupError(
       'nothing to do',
-      'give a command, such as status or deploy; npx pgraft-cluster --help lists them all',
+      'give a command, such as status or deploy; npx --no-install pgraft-cluster --help lists them all',
     );
   if (asked.length > 1) {
     throw new SetupError(`${asked.map((name) => `--${name}`).join(' and ')} exclude each other`, 'give one of them');
@@ -105,7 +105,7 @@ function parse(args) {
   } catch (error) {
     // only the first sentence is about the mistake, the others are Node's advice
     const [cause = ''] = (error instanceof Error ? error.message : String(error)).split(/\. |\n/);
-    throw new SetupError(cause, 'see npx pgraft_cluster --help');
+    throw new SetupError(cause, 'see npx --no-install pgraft_cluster --help');
   }
 }
 

@@ -1,13 +1,13 @@
 /** What the local files tell of whether a cluster belongs to a user's stack, for advice that must not wait for servers. */
 import { existsSync, readFileSync } from 'node:fs';
-import { commandName } from '../../base/commands.mjs';
+import { commandName, installedProgram } from '../../base/commands.mjs';
 import { isOwnApp, rememberedSettingsPath } from '../../cluster/settings/load.js';
 import { statePath } from '../../cluster/state-path.js';
 import { UserError } from './errors.js';
 import { projectDirectory } from './paths.js';
 
 /** Deploys a user's stack. Unlike cdktf, it is installed, and finds the cluster's stack among several. */
-export const stackDeploy = 'npx pgraft-cluster deploy';
+export const stackDeploy = `${installedProgram} deploy`;
 
 /** A destroy leaves an empty state behind, which does not count. A damaged one does. */
 export function seemsStandalone(prefix: string): boolean {

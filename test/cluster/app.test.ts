@@ -111,7 +111,9 @@ it('without cdktf.json, a command finds the cluster by its name, and deploy give
   const { status, stderr } = await type(
     `PGRAFT_PREFIX=${app.prefix} node node_modules/pgraft-cluster/scripts/run.mjs deploy`,
   );
-  expect(stderr).toContain('belongs to a stack of your own; run npx pgraft-cluster deploy in the directory of its app');
+  expect(stderr).toContain(
+    'belongs to a stack of your own; run npx --no-install pgraft-cluster deploy in the directory of its app',
+  );
   expect(status).toBe(1);
 });
 
@@ -125,9 +127,9 @@ it('restore --as gives a copy the libraries from a new checkout, and prints what
   expect(await app.sql('show shared_preload_libraries', copy)).toContain('auto_explain');
   const found = /Commands find it after: (.*)/.exec(stdout)?.[1] ?? '';
   expect(found).toBe(`export PGRAFT_PREFIX=${copy} PGRAFT_HOME=secrets`);
-  const planned = await type(`${found}; npx pgraft-cluster plan`);
+  const planned = await type(`${found}; npx --no-install pgraft-cluster plan`);
   expect(planned.status, planned.output).toBe(0);
-  const destroyed = await type(`${found}; npx pgraft-cluster destroy --yes`);
+  const destroyed = await type(`${found}; npx --no-install pgraft-cluster destroy --yes`);
   expect(destroyed.status, destroyed.output).toBe(0);
   expect(await app.servers(copy)).toEqual({});
 });
@@ -149,7 +151,9 @@ it('several clusters are listed, and PGRAFT_PREFIX chooses', async () => {
 it('a broken app is reported, and keeps nobody from a cluster that is named', async () => {
   writeFileSync(join(app.directory, 'main.js'), "throw new Error('a typo');");
   // an engine that has a cluster pgraft would lead to that one
-  const { status, output } = await type(`DOCKER_HOST=unix://${app.directory}/no-engine.sock npx pgraft-cluster status`);
+  const { status, output } = await type(
+    `DOCKER_HOST=unix://${app.directory}/no-engine.sock npx --no-install pgraft-cluster status`,
+  );
   expect(status).toBe(1);
   expect(output).toMatch(/a typo[^]*name the cluster with PGRAFT_PREFIX/);
   expect(await app.command(['psql', '--', '-XAtc', 'select 1'])).toMatchObject({ status: 0, stdout: '1\n' });
@@ -162,14 +166,14 @@ it('neither deploy nor start creates an empty cluster in place of one that is lo
   const { status, output } = await command('deploy', '--allow-dangerous');
   expect(status, output).toBe(1);
   expect(output).toMatch(/\*\*Dangerous\*\*[^]*restoreFrom[^]*nothing was deployed/);
-  const started = await type(`PGRAFT_PREFIX=${app.prefix} PGRAFT_HOME=secrets npx pgraft-cluster start`);
+  const started = await type(`PGRAFT_PREFIX=${app.prefix} PGRAFT_HOME=secrets npx --no-install pgraft-cluster start`);
   expect(started.stderr).toContain(`cluster ${app.prefix} has no server`);
   expect(await app.servers()).toEqual({});
 });
 
 it("backups finds a lost cluster's store in the app, and needs only the age key", async () => {
   forget();
-  const { status, output } = await type(`PGRAFT_AGE_KEY=${ageKey} npx pgraft-cluster backups`);
+  const { status, output } = await type(`PGRAFT_AGE_KEY=${ageKey} npx --no-install pgraft-cluster backups`);
   expect(status, output).toBe(0);
   expect(output).toMatch(/^\d{8}-\d{6}F .* full/m);
 });

@@ -118,5 +118,7 @@ it('the app of cdktf init is tested with jest, and deployed and destroyed by cdk
   writeFileSync(inShop('__tests__', 'main-test.ts'), block('ts'));
   expect(await type('npm test')).toMatch(/Tests: +1 passed, 1 total/);
   writeFileSync(inShop('main.ts'), main);
-  await expectLife('npx cdktf deploy --auto-approve\nnpx pgraft-cluster status\nnpx cdktf destroy --auto-approve');
+  await expectLife(
+    'npx cdktf deploy --auto-approve\nnpx --no-install pgraft-cluster status\nnpx cdktf destroy --auto-approve',
+  );
 });

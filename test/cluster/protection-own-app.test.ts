@@ -44,7 +44,7 @@ describe('a protected cluster in a stack of your own', () => {
   it('gets its holders back by the command that status names', async () => {
     await docker('rm', '--force', ...(await holdersOf(app.prefix)));
     const { stdout } = await app.command(['status']);
-    expect(stdout).toContain('npx pgraft-cluster start repairs that');
+    expect(stdout).toContain('npx --no-install pgraft-cluster start repairs that');
     const { status, output } = await app.command(['start']);
     expect(status, output).toBe(0);
     expect((await app.command(['status'])).stdout).toContain('Data protection: on');

@@ -20,10 +20,10 @@ import { OwnApp } from '../support/own-app.js';
 import { major } from '../support/postgres-version.js';
 import { docker, mustRun, run, type Ended } from '../support/shell.js';
 
-const start = 'npx pgraft-cluster start';
-const stackDeploy = 'npx pgraft-cluster deploy';
+const start = 'npx --no-install pgraft-cluster start';
+const stackDeploy = 'npx --no-install pgraft-cluster deploy';
 const commands =
-  /npx pgraft-cluster (?:psql (?:\w+ )?-- (?:-d \w+ )?-c "[^"]*"|reinit \w+(?= gets)|[a-z-]+(?: --[a-z-]+)?)|docker (?:start|unpause|network connect \S+) [\w-]+|install -d [^;]+/g;
+  /npx --no-install pgraft-cluster (?:psql (?:\w+ )?-- (?:-d \w+ )?-c "[^"]*"|reinit \w+(?= gets)|[a-z-]+(?: --[a-z-]+)?)|docker (?:start|unpause|network connect \S+) [\w-]+|install -d [^;]+/g;
 /** The status reports some conditions only once they are old by its own clock. */
 const anHourLater = `--import=data:text/javascript,${encodeURIComponent(
   'globalThis.Date = class extends Date { constructor(...given) { super(...(given.length ? given : [Date.now() + 3_600_000])); } }',
@@ -63,7 +63,7 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   }
 
   const deploy = async () => (kind === 'own' ? app.mustDeploy() : must(start));
-  const status = async () => (await type('npx pgraft-cluster status')).stdout;
+  const status = async () => (await type('npx --no-install pgraft-cluster status')).stdout;
 
   /** The commands in the line of the status that names `fault`. */
   async function adviceFor(fault: string, look = status): Promise<string[]> {
@@ -192,16 +192,19 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     expect(await app.sql("select rolconnlimit from pg_roles where rolname = 'shop'")).toBe('7');
   });
 
-  it.each([start, 'npx pgraft-cluster rotate-tls'])('%s renews a certificate that expires soon', async (command) => {
-    const state = await tlsOfServers();
-    const order = { prefix: app.prefix, names: namesOf(firstIn(state.certificate)), signer: signerOf(state) };
-    const old = await issueCertificate({ ...order, now: Date.now() - 720 * dayMs });
-    await sendTls({ ...state, ...old }, servers);
-    expect(await adviceFor('the TLS certificate expires')).toEqual(['npx pgraft-cluster rotate-tls']);
-    await must(command);
-    expect(validityOf(firstIn((await tlsOfServers()).certificate)).to).toBeGreaterThan(Date.now() + 700 * dayMs);
-    await expectHealth();
-  });
+  it.each([start, 'npx --no-install pgraft-cluster rotate-tls'])(
+    '%s renews a certificate that expires soon',
+    async (command) => {
+      const state = await tlsOfServers();
+      const order = { prefix: app.prefix, names: namesOf(firstIn(state.certificate)), signer: signerOf(state) };
+      const old = await issueCertificate({ ...order, now: Date.now() - 720 * dayMs });
+      await sendTls({ ...state, ...old }, servers);
+      expect(await adviceFor('the TLS certificate expires')).toEqual(['npx --no-install pgraft-cluster rotate-tls']);
+      await must(command);
+      expect(validityOf(firstIn((await tlsOfServers()).certificate)).to).toBeGreaterThan(Date.now() + 700 * dayMs);
+      await expectHealth();
+    },
+  );
 
   it('a CA that expires soon is replaced', async () => {
     const state = await tlsOfServers();
@@ -209,7 +212,7 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     const signer = await issueCertificate({ ...order, now: Date.now() - 7300 * dayMs });
     const old = await issueCertificate({ ...order, signer });
     await sendTls({ ...state, ...old }, [...servers, ...companions]);
-    await follow('the CA of the TLS certificate expires', ['npx pgraft-cluster rotate-tls --new-ca']);
+    await follow('the CA of the TLS certificate expires', ['npx --no-install pgraft-cluster rotate-tls --new-ca']);
   });
 
   it('a pooler that admits clients without TLS refuses them again', async () => {
@@ -243,7 +246,8 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   });
 
   it('old transactions are ended', async () => {
-    const later = async () => (await type(`NODE_OPTIONS="${anHourLater}" npx pgraft-cluster status`)).stdout;
+    const later = async () =>
+      (await type(`NODE_OPTIONS="${anHourLater}" npx --no-install pgraft-cluster status`)).stdout;
     await app.sql("begin; delete from kept; prepare transaction 'it''s old'");
     const session = app.sql('select pg_sleep(600)').then(String, String);
     for (const fault of ['the prepared transaction', 'has had a transaction open']) {
@@ -266,14 +270,20 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
       select pg_buffercache_evict(bufferid) from pg_buffercache where relfilenode = pg_relation_filenode('kept');
       drop extension pg_buffercache`);
     await expect(app.sql('select count(*) from kept')).rejects.toThrow('invalid page');
-    const [backup, verify] = ['npx pgraft-cluster backup --full', 'npx pgraft-cluster verify'];
+    const [backup, verify] = [
+      'npx --no-install pgraft-cluster backup --full',
+      'npx --no-install pgraft-cluster verify',
+    ];
     for (const command of [backup, verify]) expect((await type(command)).status).toBe(1);
-    expect(await adviceFor('has pages with wrong checksums')).toEqual(['npx pgraft-cluster reinit', backup]);
+    expect(await adviceFor('has pages with wrong checksums')).toEqual([
+      'npx --no-install pgraft-cluster reinit',
+      backup,
+    ]);
     expect(await adviceFor('the last verification of the data failed')).toEqual([verify]);
     const advice = await adviceFor('pages of its data are damaged');
     expect(advice).toEqual([
-      'npx pgraft-cluster switchover',
-      `npx pgraft-cluster reinit ${primary.slice(app.prefix.length + 1)}`,
+      'npx --no-install pgraft-cluster switchover',
+      `npx --no-install pgraft-cluster reinit ${primary.slice(app.prefix.length + 1)}`,
     ]);
     const since = new Date().toISOString();
     for (const command of advice) await must(command);
@@ -305,14 +315,16 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   it('a paused replay and a changed password of postgres are undone', async () => {
     const standby = await app.sql("select min(split_part(application_name, '_', 1)) from pg_stat_replication");
     await docker('exec', one(standby), 'psql', '-U', 'postgres', '-c', 'select pg_wal_replay_pause()');
-    await follow('replay is paused', [`npx pgraft-cluster psql ${standby} -- -c "select pg_wal_replay_resume()"`]);
+    await follow('replay is paused', [
+      `npx --no-install pgraft-cluster psql ${standby} -- -c "select pg_wal_replay_resume()"`,
+    ]);
     await app.sql("alter role postgres password 'by hand'");
     await follow('the password of role postgres was changed', [expect.stringContaining('alter role postgres')]);
   });
 
   it("an outdated extension is updated, and a pooler's former certificate replaced", async () => {
     const former = await tlsOfServers();
-    await must('npx pgraft-cluster rotate-tls');
+    await must('npx --no-install pgraft-cluster rotate-tls');
     await sendTls(former, ['rw']);
     await app.sql("drop extension pgraft; create extension pgraft version '1.0'");
     expect(await adviceFor('extensions must be updated')).toEqual([start]);
@@ -320,10 +332,10 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   });
 
   it('a lost archive is begun again', async () => {
-    await must('npx pgraft-cluster backup');
+    await must('npx --no-install pgraft-cluster backup');
     await docker('exec', one('primary'), 'sh', '-c', 'rm -r /var/lib/pgbackrest/*');
-    expect((await type('npx pgraft-cluster backup')).status).toBe(1);
-    await follow('the archive is missing', ['npx pgraft-cluster backup --new-archive']);
+    expect((await type('npx --no-install pgraft-cluster backup')).status).toBe(1);
+    await follow('the archive is missing', ['npx --no-install pgraft-cluster backup --new-archive']);
   });
 
   it('a cluster whose backup folder is gone goes on, with a new archive', async () => {
@@ -336,7 +348,7 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
       for (const command of advice) await must(command);
     }
     // first, since start fails while the cluster is not healthy
-    const newArchive = 'npx pgraft-cluster backup --new-archive';
+    const newArchive = 'npx --no-install pgraft-cluster backup --new-archive';
     expect(await adviceFor('the archive is missing')).toEqual([newArchive]);
     await must(newArchive);
     await follow('no running container protects', [start]);
@@ -345,9 +357,11 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   it('a lost majority is recovered', async () => {
     await docker('stop', ...named('replica1', 'replica2'));
     for (const name of ['replica1', 'replica2']) await damage(name, 'find . -mindepth 1 -delete');
-    expect(await adviceFor('no majority of 3 can come back')).toEqual(['npx pgraft-cluster recover']);
-    expect((await type('npx pgraft-cluster recover')).stderr).toContain('npx pgraft-cluster recover primary');
-    await must('npx pgraft-cluster recover primary');
+    expect(await adviceFor('no majority of 3 can come back')).toEqual(['npx --no-install pgraft-cluster recover']);
+    expect((await type('npx --no-install pgraft-cluster recover')).stderr).toContain(
+      'npx --no-install pgraft-cluster recover primary',
+    );
+    await must('npx --no-install pgraft-cluster recover primary');
     await expectHealth();
   });
 
@@ -371,7 +385,7 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
       await mustRun('mv', [config, `${config}.aside`]);
       for (const command of [['adopt'], ['destroy', '--yes']]) {
         const { status: exit, stderr } = await app.command(command);
-        expect(stderr).toMatch(/belongs to a stack of your own.*npx pgraft-cluster deploy/);
+        expect(stderr).toMatch(/belongs to a stack of your own.*npx --no-install pgraft-cluster deploy/);
         expect(exit).toBe(1);
       }
       await mustRun('mv', [`${config}.aside`, config]);

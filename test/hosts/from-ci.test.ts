@@ -128,7 +128,10 @@ const asColleague = () => ({ PATH: rig.path, PGRAFT_PREFIX: 'shop-production' })
 
 /** A command of somebody who has the SSH key, and a new checkout. */
 async function colleague(command: string): Promise<string> {
-  const { status, stdout, output } = await newRunner().type(`npx pgraft-cluster ${command}`, asColleague());
+  const { status, stdout, output } = await newRunner().type(
+    `npx --no-install pgraft-cluster ${command}`,
+    asColleague(),
+  );
   expect(status, output).toBe(0);
   return stdout.trim();
 }
@@ -146,9 +149,9 @@ it('refuses a machine whose host key is not the pinned one', async () => {
 
 it('start creates no standalone cluster under its name, although variables name its machines', async () => {
   const env = { ...asColleague(), PGRAFT_HOSTS: JSON.stringify(hosts) };
-  const { status, output } = await newRunner().type('npx pgraft-cluster start', env);
+  const { status, output } = await newRunner().type('npx --no-install pgraft-cluster start', env);
   expect(output).toContain(
-    "cluster shop-production has no server; in the cluster's app, run npx pgraft-cluster deploy",
+    "cluster shop-production has no server; in the cluster's app, run npx --no-install pgraft-cluster deploy",
   );
   expect(status).toBe(1);
 });
@@ -235,11 +238,12 @@ it('goes on after two of three machines have died, by the advice of the status',
 
   await Promise.all(running.slice(1).map(async (host) => host.powerOff()));
   const type = async (command: string) => newRunner(setting).type(command, asColleague());
-  const { output } = await type('npx pgraft-cluster status');
-  const [command = '', marked = ''] = /PGRAFT_HOSTS='(.*)' npx pgraft-cluster recover$/m.exec(output) ?? [];
+  const { output } = await type('npx --no-install pgraft-cluster status');
+  const [command = '', marked = ''] =
+    /PGRAFT_HOSTS='(.*)' npx --no-install pgraft-cluster recover$/m.exec(output) ?? [];
   expect(command, output).not.toBe('');
   const asked = await type(command);
-  const server = /npx pgraft-cluster recover (\w+)/.exec(asked.stderr)?.[1];
+  const server = /npx --no-install pgraft-cluster recover (\w+)/.exec(asked.stderr)?.[1];
   expect(server, asked.output).toBeDefined();
   const recovered = await type(`${command} ${server ?? ''}`);
   expect(recovered.status, recovered.output).toBe(0);

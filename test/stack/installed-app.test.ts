@@ -86,7 +86,7 @@ function newTeam(more = '') {
   };
 }
 
-const plan = 'npx pgraft-cluster plan --state-only --json --markdown plan.md';
+const plan = 'npx --no-install pgraft-cluster plan --state-only --json --markdown plan.md';
 
 describe('an app with staging and production', () => {
   it('has both reviewed in one comment, and is deployed only by stack', async () => {
@@ -95,7 +95,7 @@ describe('an app with staging and production', () => {
     expect(status, output).toBe(0);
     for (const stack of ['staging', 'production'])
       expect(checkout.comment()).toContain(`creates cluster shop-${stack}`);
-    const deployed = await checkout.type('npx pgraft-cluster deploy');
+    const deployed = await checkout.type('npx --no-install pgraft-cluster deploy');
     expect(deployed.stderr).toMatch(/several stacks: .*; choose one, as with --stack/);
     expect(deployed.status).toBe(1);
   });
@@ -224,7 +224,7 @@ it.each(['deploy', 'status'])('%s says what to export for the engine of a docker
   writeFileSync(join(config, 'config.json'), JSON.stringify({ currentContext: 'colima' }));
   // with a version, every request is left to the docker that finds no engine, whatever listens at the default socket
   const env = { DOCKER_CONFIG: config, DOCKER_HOST: undefined, DOCKER_CONTEXT: undefined, DOCKER_API_VERSION: '1.44' };
-  const { status, stderr, output } = await type(`npx pgraft-cluster ${command}`, { env });
+  const { status, stderr, output } = await type(`npx --no-install pgraft-cluster ${command}`, { env });
   expect(status, output).toBe(1);
   expect(stderr).toContain(
     `ignores the docker context colima. For that engine, give the provider no host, and run: export DOCKER_HOST=${Host}\n`,

@@ -23,13 +23,12 @@ export function blocksIn(path: string, heading: string, language = 'console'): s
 }
 
 /** npx would take a second to find the program, and ask the registry if it does not. @param directory of the app or checkout */
-export function withProgram(printed: string, directory: string): string {
-  const block = printed.replaceAll('npx --no-install ', 'npx ');
+export function withProgram(block: string, directory: string): string {
   const installed = join('node_modules', 'pgraft-cluster');
   if (existsSync(join(directory, installed)))
-    return block.replaceAll('npx pgraft-cluster', `node ${installed}/pgraft_cluster.mjs`);
+    return block.replaceAll('npx --no-install pgraft-cluster', `node ${installed}/pgraft_cluster.mjs`);
   // as ClusterProject.start(): for these two the launcher runs the setup, which would rebuild what other tests use
   return block
-    .replaceAll(/npx pgraft-cluster(?= (?:start|deploy)\b)/g, 'node scripts/run.mjs')
-    .replaceAll('npx pgraft-cluster', 'node pgraft_cluster.mjs');
+    .replaceAll(/npx --no-install pgraft-cluster(?= (?:start|deploy)\b)/g, 'node scripts/run.mjs')
+    .replaceAll('npx --no-install pgraft-cluster', 'node pgraft_cluster.mjs');
 }

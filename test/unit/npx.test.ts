@@ -8,9 +8,8 @@ import { describe, expect, it } from 'vitest';
 import { withProgram } from '../support/page-blocks.js';
 
 const root = join(import.meta.dirname, '..', '..');
-const secretVariable = /\b(?:PGRAFT|TF|AWS)_\w*(?:KEY|SECRET|PASSWORD|TOKEN)\w*/;
-const urlWithPassword = /:\/\/\w+:\w+@/;
-const mayInstall = /\bnpx (?!--no-install )(?:-\S+ )*pgraft[-_]cluster\b/;
+const mayInstall = /\b(?:npx|npm exec|dlx)\s+(?!--no-install\s)(?:-\S+\s+)*(?:pgraft[-_]cluster|cdkt[fn]|vitest)\b.*/g;
+const comment = /^\s*(?:\/\*\*|\*|\/\/).*/gm;
 
 function read(folders: readonly string[], ending: RegExp): { file: string; text: string }[] {
   return folders
@@ -23,38 +22,22 @@ function read(folders: readonly string[], ending: RegExp): { file: string; text:
     .map((file) => ({ file, text: readFileSync(join(root, file), 'utf8') }));
 }
 
-function linesThatMayInstall({ file, text }: { file: string; text: string }): string[] {
-  return text.split('\n').flatMap((line) => (mayInstall.test(line) ? `${file}: ${line.trim()}` : []));
+function commandsThatMayInstall({ file, text }: { file: string; text: string }): string[] {
+  return [...text.matchAll(mayInstall)].map(([command]) => `${file}: ${command}`);
 }
 
 describe('npx --no-install', () => {
-  it('is in every workflow for users', () => {
-    const workflows = read(['docs', 'examples'], /\.ya?ml$/);
-    expect(workflows.length).toBeGreaterThanOrEqual(3);
-    expect(workflows.flatMap(linesThatMayInstall)).toEqual([]);
+  it('is the only form in the pages, the examples and the alerts', () => {
+    const pages = [...read(['.'], /\.md$/), ...read(['docs', 'examples', 'monitoring'], /\.(md|ya?ml|json|svg|ts)$/)];
+    expect(pages.map(({ file }) => file)).toEqual(expect.arrayContaining(['README.md', 'monitoring/alerts.yml']));
+    expect(pages.flatMap(commandsThatMayInstall)).toEqual([]);
   });
 
-  it('is in every block of YAML, and in all blocks of a page that has a secret in a variable or a URL', () => {
-    const blocks = read(['.', 'docs', 'examples'], /\.md$/).flatMap(({ file, text: page }) =>
-      [...page.matchAll(/^ *```(\w*)\n([^]*?)^ *```/gm)]
-        .filter(
-          ([, language = '']) => /^ya?ml$/.test(language) || secretVariable.test(page) || urlWithPassword.test(page),
-        )
-        .map(([, , text = '']) => ({ file, text })),
-    );
-    expect(blocks.map(({ file }) => file)).toContain('docs/guide/disaster-recovery.md');
-    expect(blocks.flatMap(linesThatMayInstall)).toEqual([]);
-  });
-
-  // The program that prints a message is installed, so its advice has the short form.
-  it('is not needed in messages, because none puts a secret before a command', () => {
-    const secretAndCommand = new RegExp(`${secretVariable.source}=\\S* +(?:npx|\\$\\{(?:commandName|stackDeploy))`);
-    const sources = read(['base', 'cluster', 'constructs', 'scripts', 'setup'], /\.(ts|mjs)$/);
+  it('is the only form in the messages', () => {
+    const sources = read(['.', 'base', 'cluster', 'constructs', 'scripts', 'setup'], /\.(ts|mjs)$/);
     expect(sources.length).toBeGreaterThan(100);
-    const withSecret = sources.flatMap(({ file, text }) =>
-      text.split('\n').flatMap((line) => (secretAndCommand.test(line) && !line.includes('--no-install') ? file : [])),
-    );
-    expect(withSecret).toEqual([]);
+    const messages = sources.map(({ file, text }) => ({ file, text: text.replaceAll(comment, '') }));
+    expect(messages.flatMap(commandsThatMayInstall)).toEqual([]);
   });
 
   it('makes no difference to the tests that type a page', () => {

@@ -64,7 +64,7 @@ export async function refuseOwnStack(
   const instead =
     command === 'adopt'
       ? `${commandName('start')} repairs it, and ${stackDeploy} changes it. If that stack has lost its state, put it back from its backend, or run ${commandName('adopt')} in the directory of its app`
-      : `Delete its PgraftCluster from the code and run ${stackDeploy} --allow-dangerous, or remove the whole stack with npx cdktf destroy <stack>. ` +
+      : `Delete its PgraftCluster from the code and run ${stackDeploy} --allow-dangerous, or remove the whole stack with npx --no-install cdktf destroy <stack>. ` +
         `If that stack has lost its state, and the cluster may go with all its data, run: ${removalCommands(await findUnmanaged(prefix, docker)).join(' && ')}`;
   const scope = command === 'adopt' ? 'no app here declares it' : `${commandName(command)} is for standalone clusters`;
   throw new UserError(

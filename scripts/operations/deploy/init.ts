@@ -81,7 +81,7 @@ function otherSize(prefix: string, size: number, nodes: number): string {
   return (
     `there is a cluster ${prefix} with ${size} ${size === 1 ? 'server' : 'servers'}, and --init would make one with ${nodes}; ` +
     `nothing was changed. Say --nodes ${size}, or choose another PGRAFT_PREFIX for a second cluster, or remove this one ` +
-    'with all its data: npx pgraft_cluster --docker --destroy'
+    'with all its data: npx --no-install pgraft_cluster --docker --destroy'
   );
 }
 

@@ -66,7 +66,7 @@ it('a deploy without its state names adopt, after which it keeps the server and 
     pipeline.declare(1, props, 'platform');
     await pipeline.loseState();
     const commands = adviceIn(await expectRefused(), pipeline.stack);
-    expect(commands).toEqual([expect.stringMatching(/^npx pgraft-cluster adopt\b/)]);
+    expect(commands).toEqual([expect.stringMatching(/^npx --no-install pgraft-cluster adopt\b/)]);
 
     for (const command of commands) expect((await pipeline.job(command)).status, command).toBe(0);
     await pipeline.must('deploy');

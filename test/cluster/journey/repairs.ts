@@ -43,7 +43,7 @@ export const reinit: Step = {
 
     const { stdout } = await team.type(1, ['verify']);
     expect(stdout).toContain('ledger');
-    const advised = /npx pgraft-cluster reinit ([\w-]+)/.exec(stdout)?.[1] ?? stdout;
+    const advised = /npx --no-install pgraft-cluster reinit ([\w-]+)/.exec(stdout)?.[1] ?? stdout;
     expect(damaged).toContain(advised);
     await team.must('reinit', advised);
     await team.must('verify');
@@ -60,7 +60,7 @@ export const recover: Step = {
     await docker('start', ...lost);
     const { app } = team.sites;
     const advice = async () => (await app.command(['recover'], team.sites.prefix('east'))).output;
-    const advisedIn = (text: string) => /npx pgraft-cluster recover ([\w-]+)/.exec(text)?.[1];
+    const advisedIn = (text: string) => /npx --no-install pgraft-cluster recover ([\w-]+)/.exec(text)?.[1];
     const advised = advisedIn(
       await eventually('the advice', advice, (text) => advisedIn(text) !== undefined, deadline),
     );

@@ -46,7 +46,7 @@ export interface Translation {
  */
 export function translated(text: string, { prefix, ports }: Translation, hasNetstat = true): string {
   return text
-    .replaceAll('./pgraft_cluster.py', 'npx pgraft_cluster')
+    .replaceAll('./pgraft_cluster.py', 'npx --no-install pgraft_cluster')
     .replaceAll(/\bpgraft-(primary|replica\d|network)\b/g, `${prefix}-$1`)
     .replaceAll(/\b543[2-9]\b/g, (port) => String(ports.postgres + Number(port) - 5432))
     .replaceAll(/\b700[1-9]\b/g, (port) => String(ports.raft + Number(port) - 7001))

@@ -85,7 +85,7 @@ it('shows a refusal', async () => {
 
 it('shows the comment on a pull request', async () => {
   declare({ nodes: 2 });
-  const { output } = await type('npx pgraft-cluster plan --state-only', 'shop-production', 2);
+  const { output } = await type('npx --no-install pgraft-cluster plan --state-only', 'shop-production', 2);
   await expectBlock('docs/guide/team.md', 'comment', quoted(output.slice(output.indexOf('**'))));
   await expectBlock('README.md', 'comment', quoted(paragraphsOf(output, /^\*\*|^\| majority/m)));
 });

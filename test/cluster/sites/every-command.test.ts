@@ -131,7 +131,9 @@ describe.each<['following' | 'demoted', SiteName, RegExp]>([
     expect(output).toMatch(says);
     expect(status, output).toBe(expected);
     if (outcome !== 'refuses') return;
-    const advised = [...output.matchAll(/npx pgraft-cluster ([a-z-]+)/g)].map(([, other]) => rows[other as Name][mode]);
+    const advised = [...output.matchAll(/npx --no-install pgraft-cluster ([a-z-]+)/g)].map(
+      ([, other]) => rows[other as Name][mode],
+    );
     expect(
       advised.filter((other) => other !== 'refuses'),
       output,

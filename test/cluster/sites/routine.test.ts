@@ -55,7 +55,7 @@ async function takeAdvice(problem: RegExp): Promise<void> {
   const seen = await eventually(`the status to say ${problem}`, status, ({ output }) => problem.test(output), 120_000);
   expect(seen.status, seen.output).toBe(1);
   const line = seen.output.split('\n').find((one) => problem.test(one)) ?? '';
-  const [, advice = ''] = /npx pgraft-cluster ([a-z]+(?: --[a-z-]+)*)/.exec(line) ?? [];
+  const [, advice = ''] = /npx --no-install pgraft-cluster ([a-z]+(?: --[a-z-]+)*)/.exec(line) ?? [];
   expect(advice, line).not.toBe('');
   await sites.must('west', ...advice.split(' '));
   expect(await sites.must('west', 'status')).toContain(healthy);

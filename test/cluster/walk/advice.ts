@@ -10,7 +10,7 @@ const deadline = 150_000;
 const mostRounds = 3;
 /** Within a sentence. Its arguments are flags and servers. */
 const repair =
-  /npx pgraft-cluster (?:start|deploy|follow|recover|reinit|backup)\b(?: (?:--[a-z-]+|\S*(?:primary|replica\d)))*/;
+  /npx --no-install pgraft-cluster (?:start|deploy|follow|recover|reinit|backup)\b(?: (?:--[a-z-]+|\S*(?:primary|replica\d)))*/;
 const restart = /docker start \S+(?= brings it back)/g;
 
 /** Waits for the status to be healthy, without any help. */

@@ -128,7 +128,7 @@ export class Team {
 
   /** `npx pgraft-cluster <words>` */
   async type(words: string, how?: Typing): Promise<Job> {
-    return this.run(`npx pgraft-cluster ${words}`, how);
+    return this.run(`npx --no-install pgraft-cluster ${words}`, how);
   }
 
   /** As type(), and it must succeed. @returns its standard output */

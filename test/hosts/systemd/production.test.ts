@@ -132,7 +132,7 @@ it('step 3 builds the images with the containerd store and deploys, and step 4 c
   expect(output).toContain('the image is copied to machine 2, 3');
   expect(output).toContain('Cluster is healthy: 3 of 3');
   expect(await reader.type(printed('production', '4. Connect'))).toContain('(1 row)');
-  const url = (await reader.attempt('npx pgraft-cluster url')).stdout.trim();
+  const url = (await reader.attempt('npx --no-install pgraft-cluster url')).stdout.trim();
   application = await Application.begin({ hosts: machines, forward: rig.forward.bind(rig) }, url);
   await expectFirewalls();
 });
@@ -159,7 +159,7 @@ it('the command that patches the machines upgrades Docker, and reboots each of t
   expect((await boots()).filter((boot) => before.includes(boot))).toEqual([]);
   await expectWhole();
   await expectFirewalls();
-  expect(await reader.type('npx pgraft-cluster plan')).toContain('a deploy has nothing to do');
+  expect(await reader.type('npx --no-install pgraft-cluster plan')).toContain('a deploy has nothing to do');
 });
 
 it("a reboot of the primary's machine, and one of all machines, need no command", async () => {
@@ -207,7 +207,7 @@ it("step 5 switches off the primary's machine, whose logs go on although the cut
     (n) => n !== '0',
     deadline,
   );
-  expect(await reader.type(`npx pgraft-cluster logs ${primary.id}`)).toContain('after the cut');
+  expect(await reader.type(`npx --no-install pgraft-cluster logs ${primary.id}`)).toContain('after the cut');
 });
 
 it('a power cut of all machines loses no row, and step 5 then verifies the data and rehearses a restore', async () => {
@@ -215,7 +215,7 @@ it('a power cut of all machines loses no row, and step 5 then verifies the data 
   await onEach(async (machine) => machine.powerOn());
   await expectWhole();
   await expectFirewalls();
-  await reader.type('npx pgraft-cluster verify\nnpx pgraft-cluster backup --rehearse');
+  await reader.type('npx --no-install pgraft-cluster verify\nnpx --no-install pgraft-cluster backup --rehearse');
   expect((await reader.status()).output).toMatch(/Last rehearsal: (?!none)/);
 });
 
@@ -226,7 +226,7 @@ it('the status names the sysctl for an address that comes after Docker has start
     `systemctl stop docker; ip address delete ${address}; systemctl start docker; ip address add ${address}`,
   );
   expect(problemsIn((await reader.status()).output)).toContain('net.ipv4.ip_nonlocal_bind=1');
-  await reader.type('npx pgraft-cluster start');
+  await reader.type('npx --no-install pgraft-cluster start');
   await expectWhole();
 });
 
@@ -259,7 +259,7 @@ describe('a disk for the data', () => {
     expect(problemsIn(output)).toContain(`${noDisk(machine)}, so ${effect}`);
     expect(status).not.toBe(0);
     for (const command of ['start', 'deploy', `reinit ${machine.id}`]) {
-      const refused = await reader.attempt(`npx pgraft-cluster ${command}`);
+      const refused = await reader.attempt(`npx --no-install pgraft-cluster ${command}`);
       expect(refused.output.replaceAll(/\s+/g, ' '), command).toContain(noDisk(machine));
       expect(refused.status, command).not.toBe(0);
     }
@@ -296,7 +296,7 @@ describe('a disk for the data', () => {
     const warning = `machine ${machine.id} (${machine.ssh}) has Docker's data on the mount /var/lib/docker`;
     await machine.run('rm /etc/systemd/system/docker.s*.d/disk.conf; systemctl daemon-reload');
     reader.main = reader.main.replace('pooler: true,', "$&\n  postgresSettings: { work_mem: '9MB' },");
-    const deployed = await reader.type('npx pgraft-cluster deploy');
+    const deployed = await reader.type('npx --no-install pgraft-cluster deploy');
     expect([...new Set(deployed.match(/machine \d \S+ has Docker's data on the mount [\w/]+/g))]).toEqual([warning]);
     machine.loseDisk();
     await Machine.reboot([machine]);
@@ -326,7 +326,7 @@ describe('a disk for the data', () => {
 
 it('a destroy leaves no container, volume or network, once the data is no longer protected', async () => {
   reader.main = reader.main.replace('protectData: true', 'protectData: false');
-  await reader.type('npx pgraft-cluster deploy');
+  await reader.type('npx --no-install pgraft-cluster deploy');
   await expectWhole();
   await application.load.end();
   await reader.type('terraform -chdir=cdktf.out/stacks/production destroy', 'yes\n');

@@ -66,7 +66,7 @@ export class Reader {
   }
 
   async status(): Promise<Ended> {
-    return this.attempt('npx pgraft-cluster status');
+    return this.attempt('npx --no-install pgraft-cluster status');
   }
 
   close(): void {

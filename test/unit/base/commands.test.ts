@@ -32,12 +32,16 @@ describe.each([
   it('names a command as the user types it', async () => {
     const { commandName, commandOutput, projectNoun } = await open();
     const cases: [string, ...string[]][] = [
-      [commandName('start'), 'npm start', 'npx pgraft-cluster start'],
-      [commandName('start', '--help'), 'npm start -- --help', 'npx pgraft-cluster start --help'],
-      [commandName('status'), 'npm run status', 'npx pgraft-cluster status'],
-      [commandName('psql', 'a', '-- -c'), 'npm run psql -- a -- -c', 'npx pgraft-cluster psql a -- -c'],
-      [commandOutput('url'), '$(npm run -s url)', '$(npx pgraft-cluster url)'],
-      [commandOutput('url', '--pooler'), '$(npm run -s url -- --pooler)', '$(npx pgraft-cluster url --pooler)'],
+      [commandName('start'), 'npm start', 'npx --no-install pgraft-cluster start'],
+      [commandName('start', '--help'), 'npm start -- --help', 'npx --no-install pgraft-cluster start --help'],
+      [commandName('status'), 'npm run status', 'npx --no-install pgraft-cluster status'],
+      [commandName('psql', 'a', '-- -c'), 'npm run psql -- a -- -c', 'npx --no-install pgraft-cluster psql a -- -c'],
+      [commandOutput('url'), '$(npm run -s url)', '$(npx --no-install pgraft-cluster url)'],
+      [
+        commandOutput('url', '--pooler'),
+        '$(npm run -s url -- --pooler)',
+        '$(npx --no-install pgraft-cluster url --pooler)',
+      ],
       [projectNoun, 'checkout', 'directory'],
     ];
     for (const [found, ...expected] of cases) expect(found).toBe(expected[column]);
@@ -47,7 +51,7 @@ describe.each([
     const { serverMessage } = await open();
     const advice = 'see npm run backups, npm run backup -- --new-archive or npm start, not npm run build';
     const installed =
-      'see npx pgraft-cluster backups, npx pgraft-cluster backup --new-archive or npx pgraft-cluster start, not npm run build';
+      'see npx --no-install pgraft-cluster backups, npx --no-install pgraft-cluster backup --new-archive or npx --no-install pgraft-cluster start, not npm run build';
     expect(serverMessage(advice)).toBe([advice, installed][column]);
   });
 });

@@ -16,7 +16,7 @@ describe('the help', () => {
   });
 
   it('names the form with --docker only after the commands', () => {
-    expect(usage).toMatch(/^Usage: npx pgraft-cluster <command>/);
+    expect(usage).toMatch(/^Usage: npx --no-install pgraft-cluster <command>/);
     expect(usage.indexOf('pgraft_cluster --docker')).toBeGreaterThan(usage.indexOf(commands.adopt));
   });
 

@@ -144,7 +144,7 @@ it("update-postgres names the prop for an app's cluster, which reads no settings
   await find();
   await (await import('../../../../scripts/commands/update-postgres.js')).run();
   expect(log.mock.lastCall?.[0]).toContain(
-    "Set the prop postgresRelease to '17.7-1', then run npx pgraft-cluster deploy",
+    "Set the prop postgresRelease to '17.7-1', then run npx --no-install pgraft-cluster deploy",
   );
   expect(requestRelease).not.toHaveBeenCalled();
 });

@@ -4,7 +4,7 @@ import { mostNodes, readClusterFlags } from '../../../../scripts/lib/cluster-fla
 
 const read = (line: string) => readClusterFlags(line.split(' ').filter((word) => word !== ''));
 
-describe('the flags of npx pgraft_cluster', () => {
+describe('the flags of npx --no-install pgraft_cluster', () => {
   it.each([
     ['--docker --init --nodes 3', { action: 'init', nodes: 3 }],
     ['--init --nodes=9', { action: 'init', nodes: 9 }],
@@ -33,9 +33,9 @@ describe('the flags of npx pgraft_cluster', () => {
     ['--init --nodes three', '--nodes "three" is no number of servers'],
     ['--init --nodes=', '--nodes "" is no number of servers'],
     ['--init --nodes=-3', '--nodes "-3" is no number of servers'],
-    ['--init --nodes', "Option '--nodes <value>' argument missing; see npx pgraft_cluster --help"],
-    ['--init --bogus', "Unknown option '--bogus'; see npx pgraft_cluster --help"],
-    ['status', "Unexpected argument 'status'; see npx pgraft_cluster --help"],
+    ['--init --nodes', "Option '--nodes <value>' argument missing; see npx --no-install pgraft_cluster --help"],
+    ['--init --bogus', "Unknown option '--bogus'; see npx --no-install pgraft_cluster --help"],
+    ['status', "Unexpected argument 'status'; see npx --no-install pgraft_cluster --help"],
     ['--init=3', "Option '--init' does not take an argument"],
   ])('"%s" is refused', (line, message) => {
     expect(() => read(line)).toThrow(message);

@@ -76,7 +76,9 @@ describe('the copy of the page', () => {
 
   it('is run under the names and ports of the test', () => {
     const there = { prefix: 'pgtest-1', ports: { postgres: 17900, raft: 17940 } };
-    expect(translated('./pgraft_cluster.py --docker --status', there)).toBe('npx pgraft_cluster --docker --status');
+    expect(translated('./pgraft_cluster.py --docker --status', there)).toBe(
+      'npx --no-install pgraft_cluster --docker --status',
+    );
     expect(translated('docker network connect pgraft-network pgraft-replica2', there)).toBe(
       'docker network connect pgtest-1-network pgtest-1-replica2',
     );
