@@ -21,6 +21,7 @@ export const command = openCommand('switchover')
     `
 Commits that are under way finish first. Later commits on the old primary wait, and then fail with SQLSTATE 57P03,
 which means that they were not made. Clients that are connected to the old primary have to connect again.
+Unlogged tables are emptied.
 
 If no standby can take over, the command refuses and changes nothing. With the setting logicalReplication, it first
 waits until the new primary has every logical slot, and refuses if that does not happen.

@@ -98,6 +98,6 @@ export function preferenceRemarks(input: ReviewInput, facts: Facts): string[] {
   if (changes.hooks.prefers || preferred.includes(primary.id)) return [];
   const other = `${primary.container} leads, although ${preferredNames(input)} is preferred.`;
   return [
-    `${other} Terraform leaves it so, but ${commandName('start')} and the command deploy of a standalone cluster end with a switchover.`,
+    `${other} Terraform leaves it so, but ${commandName('start')} and the command deploy of a standalone cluster end with a switchover, which empties unlogged tables.`,
   ];
 }

@@ -1,6 +1,7 @@
 /** Reviews a plan against the state of the running cluster. Pure. */
 import { commandName } from '../../base/commands.mjs';
 import { majority, synchronousCount, toleratedFailures } from '../../cluster/quorum.js';
+import type { UnloggedRelation } from '../access/unlogged-relations.js';
 import { backupSentence } from './backups.js';
 import type { Cause } from './causes.js';
 import { warningsOf } from './warnings.js';
@@ -19,6 +20,7 @@ import { removalOf } from './removal.js';
 import { declaredVoters, isForReports, reportReplicasSentence } from './report-replicas.js';
 import { factsOf, type Facts, type Finding, type Outcome, type ReviewInput } from './situation.js';
 import { passiveProcedure, passiveRole, passiveVerdict, standbyRemarks } from './standby.js';
+import { unloggedDoubts, unloggedLoss } from './unlogged.js';
 import { upgradeOf, withUpgrade } from './upgrade.js';
 import { zonesReview, type ZonesReview } from './zones.js';
 
@@ -47,6 +49,8 @@ export interface Review {
   readonly remarks: readonly string[];
   readonly quorum: { readonly before: Group | null; readonly up: number | null; readonly after: Group | null };
   readonly data: DataReview;
+  /** The unlogged tables and sequences that the deploy may reset. @default - none is known */
+  readonly unlogged?: readonly UnloggedRelation[];
   readonly procedure: Procedure;
   readonly addresses: { readonly from: string; readonly to: string } | null;
   readonly nodes: readonly NodeChange[];
@@ -84,6 +88,7 @@ export function review(input: ReviewInput): Review {
   const reportReplicas = stays && reportReplicasSentence(stays, facts);
   const zones = stays && !isPassive ? zonesReview(input, facts) : undefined;
   const catalog = stays && input.catalog;
+  const unlogged = stays && unloggedLoss(input, facts);
   return {
     cluster: prefix,
     level,
@@ -116,7 +121,8 @@ export function review(input: ReviewInput): Review {
       up: (isPassive ? undefined : facts.up) ?? null,
       after: groupOf(servers),
     },
-    data: dataOf({ nodes }, catalog?.dropped),
+    data: dataOf({ nodes }, catalog?.dropped, unlogged),
+    ...(unlogged !== undefined && unlogged.relations.length > 0 && { unlogged: unlogged.relations }),
     procedure,
     addresses: stays?.addresses ?? null,
     nodes,
@@ -128,7 +134,7 @@ export function review(input: ReviewInput): Review {
     ...(machines !== undefined && { machines }),
     ...(zones !== undefined && { zones }),
     ...(reportReplicas !== undefined && { reportReplicas }),
-    unknown: unknownOf(input),
+    unknown: [...unknownOf(input), ...unloggedDoubts(unlogged)],
   };
 }
 

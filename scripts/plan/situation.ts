@@ -1,10 +1,12 @@
 /** The inputs and findings of a review, and the facts it derives from the running cluster. Pure. */
 import type { DeployedCluster } from '../state/terraform-state.js';
 import type { Machine } from '../../cluster/hosts.js';
+import { toleratedFailures } from '../../cluster/quorum.js';
 import type { StandbySettings } from '../../cluster/settings/standby.js';
 import { ownProblemsOf, problemOf, quorumOf, votersOf } from '../status/health.js';
 import { lowersAfterRoll } from '../status/pause.js';
 import { findNode, primaryOf, type ClusterView } from '../access/view.js';
+import type { UnloggedRelations } from '../access/unlogged-relations.js';
 import type { Comparison } from '../verify/comparison.js';
 import type { CatalogReview } from './catalog.js';
 import type { ClusterChanges, NodeChange } from './changes.js';
@@ -79,6 +81,8 @@ export interface ReviewInput {
   readonly restore?: PlannedRestore;
   /** Null if the deploy upgrades no data. @default - the servers were not asked */
   readonly upgrade?: PlannedUpgrade | null | undefined;
+  /** Those of the primary. @default - the deploy does not stop the primary, or there is none to ask */
+  readonly unlogged?: UnloggedRelations;
   /** @default - the servers were not compared with a marker */
   readonly marked?: MarkerVerdict;
   /** @default - no role and no database is declared, or was */
@@ -178,6 +182,13 @@ export function factsOf({
       ['running', 'paused', 'restarting', 'unreachable'].includes(docker.status),
     ),
   };
+}
+
+/** Whether so many voters have lost their volumes that the others cannot go on. */
+export function isMajorityGone({ nodes }: ClusterChanges, { voters }: Facts): boolean {
+  return (
+    nodes.filter(({ id, data }) => data === 'lost' && voters.includes(id)).length > toleratedFailures(voters.length)
+  );
 }
 
 /** The state and the servers know better than a checkout's record. */

@@ -1,13 +1,13 @@
 /** The review's one-sentence summaries: the verdict, and what happens to the volumes. Pure. */
 import { newestVersion } from '../../cluster/postgres-version.js';
-import { toleratedFailures } from '../../cluster/quorum.js';
 import { byAction, changesVersion, logicalChange, type ClusterChanges, type DataAction } from './changes.js';
 import { placementClauses } from './preferred-primary.js';
 import { gaps, type Procedure } from './procedure.js';
 import { declaredVoters, isForReports, reportReplicaClauses } from './report-replicas.js';
 import type { Level } from './review.js';
-import type { Facts, ReviewInput } from './situation.js';
+import { isMajorityGone, type Facts, type ReviewInput } from './situation.js';
 import { containers, count, list, listSome } from './format.js';
+import { unloggedClause, unloggedLoss, type UnloggedLoss } from './unlogged.js';
 import { upgradeOf } from './upgrade.js';
 
 interface HeadlineInput {
@@ -109,21 +109,27 @@ function changeClause(input: ReviewInput, { voters }: Facts, { replaced: emptied
   return parts.length === 0 ? 'changes nothing that the servers notice' : parts.join(', and ');
 }
 
-function dataClause(
+function dataClause(volumes: DataReview, facts: Facts, input: ReviewInput): string {
+  if (isMajorityGone(input.changes, facts)) return 'the data of a majority is lost';
+  const unlogged = unloggedLoss(input, facts);
+  const rest = lossClause(volumes, input);
+  if (unlogged === undefined) return rest ?? 'all data is kept';
+  return `${unloggedClause(unlogged)}; ${rest === undefined ? 'the other data is kept' : `apart from that, ${rest}`}`;
+}
+
+/** Undefined if no volume and no database is lost. */
+function lossClause(
   { removed, replaced }: DataReview,
-  { voters }: Facts,
   { changes: { nodes }, catalog }: ReviewInput,
-): string {
+): string | undefined {
   const lost = nodes.filter(({ data }) => data === 'lost');
-  if (lost.filter(({ id }) => voters.includes(id)).length > toleratedFailures(voters.length))
-    return 'the data of a majority is lost';
   if (catalog !== undefined && catalog.dropped.length > 0) return `the data of ${list(catalog.dropped)} is deleted`;
   if (replaced.length > 0)
     return `the data of ${replaced.length === 1 ? 'a server that stays' : 'servers that stay'} is deleted`;
   if (removed.length > 0 && removed.length === abandonedIn(nodes).length) return 'the servers that stay keep the data';
   if (removed.length > 0) return `the data is kept by the servers that stay and deleted with the others`;
   if (lost.some(({ action }) => action !== 'removed')) return 'data that was lost before is copied from the primary';
-  return 'all data is kept';
+  return undefined;
 }
 
 function writesClause(
@@ -144,7 +150,11 @@ function writesClause(
 export type DataReview = Readonly<Record<DataAction, readonly string[]>> & { readonly sentence: string };
 
 /** @param dropped databases */
-export function dataOf({ nodes }: Pick<ClusterChanges, 'nodes'>, dropped: readonly string[] = []): DataReview {
+export function dataOf(
+  { nodes }: Pick<ClusterChanges, 'nodes'>,
+  dropped: readonly string[] = [],
+  unlogged?: UnloggedLoss,
+): DataReview {
   const of = (action: DataAction) => nodes.filter(({ data }) => data === action).map(({ volume }) => volume);
   const volumes = {
     kept: of('kept'),
@@ -154,7 +164,8 @@ export function dataOf({ nodes }: Pick<ClusterChanges, 'nodes'>, dropped: readon
     lost: of('lost'),
   };
   const drops = dropped.map((name) => ` Database ${name} is dropped.`).join('');
-  return { ...volumes, sentence: dataSentence(volumes, nodes) + drops };
+  const emptied = unlogged === undefined ? '' : ` But ${unloggedClause(unlogged)}.`;
+  return { ...volumes, sentence: dataSentence(volumes, nodes) + emptied + drops };
 }
 
 function abandonedIn(nodes: ClusterChanges['nodes']): string[] {

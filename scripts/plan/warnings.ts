@@ -21,6 +21,7 @@ import { declaredVoters, getsVote, isForReports } from './report-replicas.js';
 import { doubt, refused, stopsAt, finding, type Facts, type Finding, type ReviewInput } from './situation.js';
 import { containers, count, list } from './format.js';
 import { passiveRole } from './standby.js';
+import { unloggedLoss, unloggedWarnings } from './unlogged.js';
 import { upgradeWarnings } from './upgrade.js';
 import { weakenings } from './weakening.js';
 import { zoneWarnings } from './zones.js';
@@ -42,10 +43,11 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
     ...needsPrimary(verificationWarnings(input)),
     ...needsPrimary(networkWarnings(input)),
     ...protectWarnings(input, facts),
+    ...unloggedWarnings(input, facts),
     ...(procedure.interrupts ? [finding(procedure.writes)] : []),
     ...[
       ...needsPrimary(growWarnings(changes, facts)),
-      ...needsPrimary(shrinkWarnings(changes.nodes, facts)),
+      ...needsPrimary(shrinkWarnings(input, facts)),
       ...needsPrimary(lossWarnings(changes.nodes, facts)),
       ...addressWarnings(input),
       ...delayWarnings(input, facts),
@@ -281,7 +283,10 @@ function growWarnings(changes: ClusterChanges, { voters }: Facts): string[] {
   ];
 }
 
-function shrinkWarnings(nodes: readonly NodeChange[], { voters }: Facts): string[] {
+function shrinkWarnings(input: ReviewInput, facts: Facts): string[] {
+  const { nodes } = input.changes;
+  const { voters } = facts;
+  const exception = unloggedLoss(input, facts) === undefined ? '' : ' Unlogged tables are an exception.';
   const removed = nodes.filter(({ action }) => action === 'removed');
   if (removed.length === 0) return [];
   const rest = voters.filter((id) => !removed.some((node) => node.id === id)).length;
@@ -293,7 +298,7 @@ function shrinkWarnings(nodes: readonly NodeChange[], { voters }: Facts): string
     volumes.length === 0
       ? []
       : [
-          `${list(volumes)} ${volumes.length === 1 ? 'is' : 'are'} deleted with ${volumes.length === 1 ? 'its' : 'their'} data; ${rest === 1 ? 'one server' : `${rest} servers`} keep${rest === 1 ? 's' : ''} all of it.`,
+          `${list(volumes)} ${volumes.length === 1 ? 'is' : 'are'} deleted with ${volumes.length === 1 ? 'its' : 'their'} data; ${rest === 1 ? 'one server' : `${rest} servers`} keep${rest === 1 ? 's' : ''} all of it.${exception}`,
         ];
   const added = nodes.filter((node) => node.action === 'added' && !isForReports(node, { voters }));
   if (added.length > 0)

@@ -35,6 +35,7 @@ import { waitForLeader } from '../../status/wait-for-leader.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import { withDisksOfSilent } from '../../status/disks.js';
+import { readUnloggedRelations } from '../../access/unlogged-relations.js';
 import { primaryOf } from '../../access/view.js';
 import { changesOf, sentInState, type SentSettings } from '../../plan/changes.js';
 import { clustersIn, type PlannedCluster } from '../../plan/clusters.js';
@@ -55,6 +56,7 @@ import {
   type Situation,
 } from '../../plan/situation.js';
 import { review, type Review } from '../../plan/review.js';
+import { stopsPrimary } from '../../plan/unlogged.js';
 import { readPlan, type TerraformPlan } from '../../plan/terraform-plan.js';
 import { costOfComparison, whyCompared } from '../../verify/comparison.js';
 import { loadOf } from '../../verify/load.js';
@@ -96,7 +98,13 @@ async function planAndReview(settings: ClusterSettings): Promise<{ review: Revie
   if (!found.changes.any && hasDocker(situation)) remarks.push(...(await findDrift(cluster, situation)));
   const unrefreshed = whyUnrefreshed(situation, isBlind);
   return {
-    review: review({ ...found, shrinkBelowMajority, others, remarks: [...remarks, ...found.remarks], unrefreshed }),
+    review: await reviewWithUnlogged({
+      ...found,
+      shrinkBelowMajority,
+      others,
+      remarks: [...remarks, ...found.remarks],
+      unrefreshed,
+    }),
     raw: withoutCredentials(text),
   };
 }
@@ -167,7 +175,7 @@ async function reviewOf(
   );
   const lacking = cluster && hasDocker(situation) ? await reviewUnmanaged(cluster, plan, found) : {};
   const destroys = declaration !== undefined && found.changes.declared.length === 0;
-  const made = review({
+  const made = await reviewWithUnlogged({
     ...found,
     ...lacking,
     ...beside,
@@ -180,6 +188,13 @@ async function reviewOf(
     others: [],
   });
   return stateOnly ? fromStateAlone(made, found.changes.edits) : made;
+}
+
+/** The question takes a session in every database, so it is asked only if the answer matters. */
+async function reviewWithUnlogged(input: ReviewInput): Promise<Review> {
+  const facts = factsOf(input);
+  if (facts.primary === undefined || stopsPrimary(input, facts) === 'no') return review(input);
+  return review({ ...input, unlogged: await readUnloggedRelations(openDocker(), facts.primary.container) });
 }
 
 /** A new runner has no record of a first deploy that has not ended. readSituation() reports an engine's silence. */

@@ -33,7 +33,11 @@ export const upgrade: Step = {
   async take(team) {
     const { clients } = team;
     const certificates = await team.askEach(certificate);
-    await team.must('deploy');
+    await team.sql('create unlogged table public.basket as select 1');
+    const review = await team.must('deploy');
+    expect(review).toMatch(/\*\*Careful\*\*.*1 unlogged table is emptied[^]*the unlogged table public\.basket in/);
+    expect(await team.sql('select count(*) from public.basket')).toBe('0');
+    await team.sql('drop table public.basket');
     const servers = await team.servers();
     const images = await dockerLines('inspect', '--format', '{{.Config.Image}}', ...servers);
     expect(images).toEqual(servers.map(ensureImage));

@@ -109,6 +109,7 @@ it('is reviewed with the pause, the indexes and the point of no return', async (
     '3 indexes, which may miss rows until then: public.rooms_lower_excl (shop; its table is locked meanwhile), public.words_lower (shop) and public.words_trigram (shop)',
   );
   expect(output).toContain('The point of no return');
+  expect(output).toContain('empties the unlogged table public.scratch in database shop');
   expect(status).toBe(2);
 });
 

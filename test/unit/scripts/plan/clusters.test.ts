@@ -163,7 +163,7 @@ describe('a cluster whose line is deleted', () => {
   it('comes back with its data, and is no new cluster', () => {
     const [only] = reviews([...left, ...made], { situation: { kind: 'absent' } });
     expect(only).toMatchObject({ level: 'careful', data: { kept: volumes, new: [] } });
-    expect(only?.verdict).toMatch(/^recreates shop-db-primary.*all data is kept/);
+    expect(only?.verdict).toMatch(/^recreates shop-db-primary.*unlogged tables.*the other data is kept/);
   });
 
   it('comes back unchecked, because no container tells its Raft ports and packages', () => {
