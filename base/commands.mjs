@@ -1,5 +1,6 @@
 /** The commands of `npx pgraft-cluster <command>`. In a checkout, `npm run <command>` runs the same ones. */
 import { isInstalled } from './directories.mjs';
+import { shownArgument } from './redact.mjs';
 import { SetupError } from './setup-error.mjs';
 
 const deploying = {
@@ -87,7 +88,7 @@ export const commandList = Object.entries(groups)
  */
 export function expectCommand(name) {
   if (Object.hasOwn(commands, name)) return;
-  const given = JSON.stringify(name.length <= 63 ? name : `${name.slice(0, 63)}…`);
+  const given = JSON.stringify(shownArgument(name));
   throw new SetupError(`there is no command ${given}`, `choose one of ${Object.keys(commands).join(', ')}`);
 }
 

@@ -23,7 +23,8 @@ export function parseEnvText(text) {
     const line = lines[at] ?? '';
     const [start = '', written] = assignment.exec(line) ?? [];
     if (written === undefined) {
-      if (!nothing.test(line)) found.mistakes.push(`line ${at + 1}, ${cut(line)}: no NAME=value; correct or remove it`);
+      if (!nothing.test(line))
+        found.mistakes.push(`line ${at + 1}${ownName(line)}: no NAME=value; correct or remove it`);
       continue;
     }
     // No other program uses this prefix, so the case can be ignored.
@@ -43,7 +44,7 @@ export function parseEnvText(text) {
     const [behind = ''] = quoted.rest.split('\n');
     if (!comment.test(behind)) {
       found.mistakes.push(
-        `line ${at + 1}, ${name}: ${cut(behind)} follows the closing ${quote}; put the whole value in '…'`,
+        `line ${at + 1}, ${name}: more text follows the closing ${quote}; put the whole value in '…'`,
       );
     }
     found.values[name] = quoted.value;
@@ -74,13 +75,12 @@ function readQuoted(text, quote) {
   return undefined;
 }
 
-/** @param {string} text */
-function cut(text) {
-  const trimmed = withoutAgeKeys(text.trim());
-  return JSON.stringify(trimmed.length <= 40 ? trimmed : `${trimmed.slice(0, 40)}…`);
-}
-
-/** For a message that quotes the user's input, where a private key may be by mistake. @param {string} text */
-export function withoutAgeKeys(text) {
-  return text.replaceAll(/(AGE-SECRET-KEY-)[\w-]+/gi, '$1…');
+/**
+ * A message never repeats a line, which may be any program's secret, or a part of one.
+ *
+ * @param {string} line
+ */
+function ownName(line) {
+  const name = /^\s*(?:export\s+)?(pgraft[\w.-]{0,40})/i.exec(line)?.[1];
+  return name === undefined ? '' : `, ${name}`;
 }

@@ -1,3 +1,5 @@
+import { withoutKeysAndLogins } from './redact.mjs';
+
 /** An error that the user can do something about: what is wrong, and what to do. */
 export class SetupError extends Error {
   /**
@@ -5,7 +7,7 @@ export class SetupError extends Error {
    * @param {string} fix what to do about it
    */
   constructor(problem, fix) {
-    super(`${problem}; ${fix}`);
+    super(withoutKeysAndLogins(`${problem}; ${fix}`));
     this.name = 'SetupError';
   }
 }

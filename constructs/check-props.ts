@@ -1,5 +1,6 @@
 /** Turns the props of a cluster into its settings. */
 import { Construct } from 'constructs';
+import { shownJson } from '../base/redact.mjs';
 import { beginEmptyReason } from '../cluster/marker.js';
 import { restoreRequest } from '../cluster/settings/restore.js';
 import { checkSettings, SettingsError } from '../cluster/settings/checks.js';
@@ -39,7 +40,7 @@ export function checkProps(
   }).flatMap(([name, cause]) => (cause === undefined ? [] : [`${name} (${source}): ${cause}`]));
   for (const { path, message } of restoreRequest.optional().safeParse(restoreFrom).error?.issues ?? []) {
     const value = path.length === 0 ? restoreFrom : restoreFrom?.[path[0] as keyof typeof restoreFrom];
-    mistakes.push(`${['restoreFrom', ...path].join('.')} = ${JSON.stringify(value)} (${source}): ${message}`);
+    mistakes.push(`${['restoreFrom', ...path].join('.')} = ${shownJson('', value)} (${source}): ${message}`);
   }
   for (const { message } of beginEmptyReason.optional().safeParse(beginEmpty).error?.issues ?? [])
     mistakes.push(`beginEmpty = ${JSON.stringify(beginEmpty)} (${source}): ${message}`);

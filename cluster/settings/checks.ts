@@ -2,7 +2,7 @@
 import { oldestVersion } from '../postgres-version.js';
 import type { z } from 'zod';
 import { commandName } from '../../base/commands.mjs';
-import { withoutAgeKeys } from '../../base/env-syntax.mjs';
+import { shownJson, withoutKeysAndLogins } from '../../base/redact.mjs';
 import { portsInside } from '../endpoints.js';
 import { eachMachine, isActive, machineIdOf, machinesOf } from '../hosts.js';
 import { whyNotPreferable } from '../preferred-primary.js';
@@ -27,7 +27,7 @@ export class SettingsError extends Error {
   readonly mistakes: readonly string[];
 
   constructor(mistakes: readonly string[]) {
-    const shown = mistakes.map(withoutAgeKeys);
+    const shown = mistakes.map(withoutKeysAndLogins);
     super(shown.join('\n'));
     this.mistakes = shown;
     this.name = 'SettingsError';
@@ -96,10 +96,10 @@ function describe(issue: z.core.$ZodIssue, given: ReadonlyMap<string, Given>): s
 }
 
 function mistake(name: string, value: unknown, source: string | undefined, cause: string): string {
-  // a key may have been given in place of its path, or a password for a role
-  const given = `${name} = ${JSON.stringify(value)}`
-    .replaceAll(/-----BEGIN[^"]*/g, '-----BEGIN…')
-    .replaceAll(/"password":"(\\.|[^"\\])*"/g, '"password":…');
+  // only the innermost name tells what the value is: a role may be called token_service
+  const innermost = /([^"]*)"?$/.exec(name)?.[1] ?? name;
+  // a certificate may have been given in place of its path
+  const given = `${name} = ${shownJson(innermost, value)}`.replaceAll(/-----BEGIN[^"]*/g, '-----BEGIN…');
   // the URL of the heartbeat may have been given in place of its variable
   const isSecret = name === 'heartbeat' && !/^heartbeat = "?\w*"?$/.test(given);
   return `${isSecret ? 'heartbeat = …' : given} (${source ?? 'default'}): ${cause}`;

@@ -1,6 +1,7 @@
 /** The types of the settings' values: bounded numbers, optional features, names and lists of them. Pure. */
 import { isIP } from 'node:net';
 import * as z from 'zod';
+import { shownJson } from '../../base/redact.mjs';
 import { readCount, type Unit } from './duration.js';
 import { ownedPostgresSetting, readPostgresSettings, refusedValue, repeatedNames, settingName } from './postgres.js';
 import { eachMachine } from '../hosts.js';
@@ -67,7 +68,7 @@ function nameList({ pattern, mistake }: NameList) {
     .array(z.unknown(), { error: 'not a list of names; write ["one", "two"], or in a variable one,two' })
     .transform((names, context): readonly string[] => {
       const wrong = names.filter((name) => typeof name !== 'string' || !pattern.test(name));
-      for (const name of wrong) context.addIssue({ code: 'custom', message: `${JSON.stringify(name)} ${mistake}` });
+      for (const name of wrong) context.addIssue({ code: 'custom', message: `${shownJson('', name)} ${mistake}` });
       return wrong.length > 0 ? z.NEVER : [...new Set(names as string[])];
     });
 }

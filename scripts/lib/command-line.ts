@@ -1,6 +1,7 @@
 /** Argument parsing for all commands. An error names the value, the cause and the command that prints the help. */
 import { Command, InvalidArgumentError } from 'commander';
 import { commandName, isRunByNpm, type commands } from '../../base/commands.mjs';
+import { hidden, shownArgument, withoutKeysAndLogins } from '../../base/redact.mjs';
 
 type Name = keyof typeof commands;
 
@@ -53,15 +54,20 @@ export function serverArgument(text: string): string {
 }
 
 /** Improve commander's message, which only counts excess arguments and quotes values of any length. */
-function describeMistake(text: string, { args, registeredArguments }: Command): string {
+function describeMistake(text: string, command: Command): string {
+  const { args, registeredArguments } = command;
   if (!text.startsWith('error: too many arguments'))
-    return text.replace(/'([^']*)'/g, (_, value: string) => `'${cut(value)}'`).replace(/\.$/, '');
-  const excess = args.slice(registeredArguments.length).map((value) => JSON.stringify(cut(value)));
+    return withoutKeysAndLogins(text)
+      .replace(/'([^']*)'/g, (_, value: string) => `'${cut(value)}'`)
+      .replace(/\.$/, '');
+  // people expect that command to take the new password
+  const shown = command.name() === 'rotate-password' ? () => hidden : cut;
+  const excess = args.slice(registeredArguments.length).map((value) => JSON.stringify(shown(value)));
   const taken = registeredArguments.length === 0 ? 'this command takes none' : 'this command takes one';
   return `error: ${cut(excess.join(' '))}: too many arguments, ${taken}`;
 }
 
-/** Truncate a value for use in a message. */
+/** Truncate a value for use in a message, and hide its secrets. */
 export function cut(value: string): string {
-  return value.length <= longestName ? value : `${value.slice(0, longestName)}…`;
+  return shownArgument(value);
 }

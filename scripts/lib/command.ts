@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { SettingsError } from '../../cluster/settings/checks.js';
 import { fileProblem } from '../../base/file-problem.mjs';
+import { withoutKeysAndLogins } from '../../base/redact.mjs';
 import { InterruptedError, messageOf, UserError } from './errors.js';
 import { printError } from './hook-errors.mjs';
 import { withSourceFrames } from './source-frames.mjs';
@@ -30,8 +31,9 @@ export function explain(error: unknown): void {
     printError(terminalLines(error.message));
   } else if (error instanceof Error) {
     const problem = fileProblem(error);
-    if (problem === undefined) console.error(terminalLines(withSourceFrames(error.stack ?? error.message)));
-    else printError(problem);
+    if (problem === undefined)
+      console.error(terminalLines(withoutKeysAndLogins(withSourceFrames(error.stack ?? error.message))));
+    else printError(withoutKeysAndLogins(problem));
   } else {
     printError(messageOf(error));
   }

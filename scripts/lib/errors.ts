@@ -1,9 +1,16 @@
+import { withoutKeysAndLogins } from '../../base/redact.mjs';
+
 /**
  * An error whose message is written for the user: the value, the cause and the fix. Any other error is a bug and is
  * shown with its stack trace.
  */
 export class UserError extends Error {
   override readonly name: string = 'UserError';
+
+  /** The value may be a key in place of a path, and another program's error may have a URL's login. */
+  constructor(message = '', options?: ErrorOptions) {
+    super(withoutKeysAndLogins(message), options);
+  }
 }
 
 /** The user interrupted the command. */
@@ -21,10 +28,12 @@ export function codeOf(error: unknown): string {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
 }
 
-/** The text of anything thrown, on one line. */
+/** The text of anything thrown, on one line and without keys and logins. */
 export function messageOf(error: unknown): string {
   const text = error instanceof Error ? error.message || error.name : String(error);
-  return text.trim().replace(/\s*\n\s*/g, '; ');
+  return withoutKeysAndLogins(text)
+    .trim()
+    .replace(/\s*\n\s*/g, '; ');
 }
 
 /** A failure that a caller may turn into a warning. An interruption must end the command. */

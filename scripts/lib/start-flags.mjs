@@ -1,5 +1,6 @@
 /** Checks the arguments of `start`. It has no dependencies, so that a wrong one is refused before anything is set up. */
 import { commandName, isRunByNpm } from '../../base/commands.mjs';
+import { shownArgument } from '../../base/redact.mjs';
 import { SetupError } from '../../base/setup-error.mjs';
 
 export const startDescription = 'Start the stopped servers, repair the cluster, and show its status.';
@@ -32,7 +33,7 @@ export function readStartFlags(args) {
   const [argument, ...more] = [...given, ...kept.map((name) => `--${name.replace('_', '-')}`)];
   if (argument === undefined) return 'start';
   if (more.length === 0 && (argument === '--help' || argument === '-h')) return 'help';
-  const value = argument.length <= 63 ? argument : `${argument.slice(0, 63)}…`;
+  const value = shownArgument(argument);
   throw new SetupError(
     `${commandName('start')} takes no argument but --yes, and was given ${JSON.stringify(value)}`,
     'change settings in cdktf.json or by PGRAFT_* variables',

@@ -3,9 +3,10 @@ import { dirname, join, relative } from 'node:path';
 import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { readTextFile } from '../../base/text-file.mjs';
+import { projectEnvironment } from '../../cluster/settings/load.js';
 import { readArchives } from './archives.js';
-import { UserError } from '../lib/errors.js';
-import { clusterDirectory, removePrivateFile, writePrivateFile } from '../lib/paths.js';
+import { orUndefined, UserError } from '../lib/errors.js';
+import { clusterDirectory, projectDirectory, removePrivateFile, writePrivateFile } from '../lib/paths.js';
 import { removeClientFiles } from './client-files.js';
 import { removeTls, tlsSecrets } from './tls-state.js';
 
@@ -123,6 +124,18 @@ export function readSecrets(path: string): Secrets | undefined {
 
 /** All locally known secret values of cluster `prefix`, for redacting output. */
 export function knownSecrets(prefix: string): string[] {
+  return [...storedSecrets(prefix), ...givenSecrets()];
+}
+
+/** No file has the heartbeat's URL, nor the keys of a store before they have been used. */
+function givenSecrets(): string[] {
+  const variables = Object.entries(orUndefined(() => projectEnvironment(projectDirectory)) ?? process.env);
+  const given = variables.filter(([name]) => /^PGRAFT_S3_(KEY|SECRET)$|_HEARTBEAT_URL$/.test(name));
+  // a short placeholder would be found in ordinary words
+  return given.map(([, value = '']) => value.trim()).filter(({ length }) => length >= 8);
+}
+
+function storedSecrets(prefix: string): string[] {
   try {
     const secrets = readSecrets(secretsPath(prefix));
     const ofBackups = readArchives(prefix).flatMap(({ encryption, s3 }) => [encryption, s3?.key, s3?.secret]);

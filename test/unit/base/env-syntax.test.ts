@@ -33,10 +33,10 @@ describe('an .env file', () => {
   });
 
   it.each([
-    ['PGRAFT-PREFIX=exc', 'line 1, "PGRAFT-PREFIX=exc": no NAME=value'],
-    ['PGRAFT_PREFIX exc', 'line 1, "PGRAFT_PREFIX exc": no NAME=value'],
+    ['PGRAFT-PREFIX=exc', 'line 1, PGRAFT-PREFIX: no NAME=value'],
+    ['PGRAFT_PREFIX exc', 'line 1, PGRAFT_PREFIX: no NAME=value'],
     ['\nA="one', 'line 2, A: no " ends the value'],
-    [`A="{"work_mem": 1}"`, 'line 1, A: "work_mem'],
+    [`A="{"work_mem": 1}"`, 'line 1, A: more text follows the closing "'],
   ])('loses no line in silence: %j', (text, mistake) => {
     expect(parseEnvText(text).mistakes).toEqual([expect.stringContaining(mistake)]);
   });

@@ -332,7 +332,7 @@ describe('settings of a project', () => {
     );
     expect(loadSettings(root, {})).toMatchObject({ nodes: 5, bindAddress: '::1', prefix: 'exc', protectData: true });
     writeFileSync(join(root, '.env'), 'PGRAFT_PREFIX exc\n');
-    expect(() => loadSettings(root, {})).toThrow('.env, line 1, "PGRAFT_PREFIX exc"');
+    expect(() => loadSettings(root, {})).toThrow('.env, line 1, PGRAFT_PREFIX: no NAME=value');
   });
 
   it('are those that the cluster was made with', () => {

@@ -58,7 +58,7 @@ describe('backup.recipients', () => {
   });
 
   it('does not print one that was pasted into .env without a name', () => {
-    expect(parseEnvText(key).mistakes).toEqual([expect.stringContaining('"AGE-SECRET-KEY-…"')]);
+    expect(parseEnvText(key).mistakes).toEqual(['line 1: no NAME=value; correct or remove it']);
   });
 });
 
