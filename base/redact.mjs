@@ -15,8 +15,11 @@ const pemKey =
 /** The Base64 of a whole PEM file, as CI services often store it. */
 const encodedPem = /LS0tLS1CRUdJTi[\w+/=]{20,}/g;
 const ageKey = /(AGE-SECRET-KEY-)[\w-]{2,}/gi;
-/** Up to the last `@`, because people do not encode a password's `/` and `@`. An image's digest is no login. */
-const password = String.raw`(?:[^\s"\\]|\\.)+(?=@(?!sha256:))`;
+/**
+ * Up to the last `@`, because people do not encode a password's `/` and `@`. An image's digest is no login. Without the
+ * limit, a long text with many colons and no space would take quadratic time.
+ */
+const password = String.raw`(?:[^\s"\\]|\\.){1,4096}(?=@(?!sha256:))`;
 const urlPassword = new RegExp(String.raw`(:\/\/[^\s:/"]*:)${password}`, 'g');
 /** Over HTTP, a login without a password is a token. */
 const urlToken = /(https?:\/\/)[^\s:/@"]+(?=@)/gi;
