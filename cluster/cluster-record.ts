@@ -18,6 +18,8 @@ const firstDeploy = z.strictObject({
   attempt: z.int(),
   /** The cluster has formed. */
   finished: z.boolean(),
+  /** `start --begin-empty` has begun it, and it is not finished. */
+  beginsEmpty: z.literal(true).optional(),
 });
 
 const tried = z.strictObject({

@@ -35,6 +35,9 @@ export const hookDirectoryVariable = 'PGRAFT_HOOK_DIRECTORY';
 /** Environment variable with which Identity gets the marker's id. */
 export const hookMarkerVariable = 'PGRAFT_HOOK_MARKER';
 
+/** Environment variable with which `start --begin-empty` gives the hooks the prefix of its cluster. */
+export const hookBeginEmptyVariable = 'PGRAFT_HOOK_BEGIN_EMPTY';
+
 const hookInput = z.discriminatedUnion('hook', hookNames.map(inputSchema) as [ReturnType<typeof inputSchema>]);
 
 function inputSchema(hook: HookName) {

@@ -54,14 +54,34 @@ export function lossText(cluster: Named): string {
   return `cluster ${prefix} ${lost}, so nothing is created. If the cluster is ${place}. ${waysAfterLoss(cluster)}`;
 }
 
-export function waysAfterLoss({ prefix, ownStack }: Pick<Named, 'prefix' | 'ownStack'>): string {
-  const [restore, empty] = ownStack
-    ? ["set restoreFrom: { to: 'latest' }", "set beginEmpty: '<date and reason>', with a value that is new"]
-    : [
-        `run ${commandName('restore', '--to latest --as', prefix)}`,
-        `run ${commandName('destroy')}, then ${commandName('start')}`,
-      ];
+export function waysAfterLoss(cluster: Pick<Named, 'prefix' | 'ownStack'>): string {
+  // the state of a standalone cluster has no other way to forget its marker
+  return ways(cluster, cluster.ownStack ? undefined : `run ${commandName('destroy')}, then ${startEmpty()}`);
+}
+
+function ways(cluster: Pick<Named, 'prefix' | 'ownStack'>, empty = wayToBeginEmpty(cluster)): string {
+  const restore = cluster.ownStack
+    ? "set restoreFrom: { to: 'latest' }"
+    : `run ${commandName('restore', '--to latest --as', cluster.prefix)}`;
   return `To restore it from its backups, ${restore}. To begin with an empty database, ${empty}`;
+}
+
+const startEmpty = () => commandName('start', '--begin-empty');
+
+export function wayToBeginEmpty({ ownStack }: Pick<Named, 'ownStack'>): string {
+  return ownStack ? "set beginEmpty: '<date and reason>', with a value that is new" : `run ${startEmpty()}`;
+}
+
+const besideBackups = 'has no data, and must not begin empty beside its own backups';
+
+/** Like lossText(), for a cluster of which only the backup store knows. */
+export function besideBackupsText(cluster: Named, reason: string): string {
+  return `cluster ${cluster.prefix} ${besideBackups}: ${reason}. ${ways(cluster)}`;
+}
+
+/** Whether the error of a hook has the words of besideBackupsText(). */
+export function reportsOwnBackups(error: string): boolean {
+  return error.includes(besideBackups);
 }
 
 /** Whether an error of Terraform, which wraps and frames it, has the words of lossText(). */

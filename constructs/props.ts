@@ -40,7 +40,7 @@ export interface PgraftClusterProps extends PgraftSettings {
   /**
    * Let a cluster whose data is lost begin again with an empty database. Give the date and the reason. Only the deploy
    * that adds or changes the value may do so, and the next loss is refused again. `restoreFrom` takes precedence.
-   * @default - a deploy that finds no data of a cluster that has formed is refused
+   * @default - a deploy that finds no data is refused if the cluster has formed before, or if its store has its backups
    */
   readonly beginEmpty?: string | undefined;
   /**

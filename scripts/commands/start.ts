@@ -3,12 +3,15 @@ import { join } from 'node:path';
 import prettyMs from 'pretty-ms';
 import { commandOutput } from '../../base/commands.mjs';
 import { hasOwnApp } from '../../base/own-app.mjs';
+import { hookBeginEmptyVariable } from '../../cluster/hook-input.js';
+import { wayToBeginEmpty } from '../../cluster/marker.js';
 import { loadSettings } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import type { ClusterView } from '../access/view.js';
 import { clusterInApp } from '../app/find-cluster.js';
 import { openCommand } from '../lib/command-line.js';
 import { statusOf } from '../lib/command.js';
+import { UserError } from '../lib/errors.js';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
 import { openProgress, type Progress } from '../lib/progress.js';
 import { progressReport } from '../lib/report.js';
@@ -23,23 +26,35 @@ import { showLines } from '../operations/deploy/deploy-lines.js';
 import { repairOwnStack } from '../operations/deploy/repair-own-stack.js';
 import { isInOwnStack } from '../operations/checks/stack-kind.js';
 
+interface Options {
+  readonly yes?: boolean;
+  readonly autoApprove?: boolean;
+  readonly beginEmpty?: boolean;
+}
+
 export const command = openCommand('start')
   .description(startDescription)
   .option('-y, --yes', 'do not ask before a change that is not Safe')
-  .option('--auto-approve', 'the same as --yes');
+  .option('--auto-approve', 'the same as --yes')
+  .option('--begin-empty', 'create a standalone cluster with an empty database, although it has backups');
 
 export async function run(): Promise<number> {
-  const { yes = false, autoApprove = false } = command.opts<{ yes?: boolean; autoApprove?: boolean }>();
+  const { yes = false, autoApprove = false, beginEmpty = false } = command.opts<Options>();
   // the question goes to standard error, where it is seen although the output is redirected
   const asks = !yes && !autoApprove && process.stdin.isTTY && process.stderr.isTTY;
   const begin = performance.now();
   // also without servers: a standalone cluster of that name would stand in for the app's, empty
   const repairs = (await isInOwnStack(loadSettings(projectDirectory).prefix)) || (await clusterInApp()) !== undefined;
+  if (repairs && beginEmpty)
+    throw new UserError(
+      `--begin-empty is only for a standalone cluster, and this one is in a stack of your own. To let a deploy of that stack begin it with an empty database, ${wayToBeginEmpty({ ownStack: true })}`,
+    );
   // the launcher leaves that out in a user's app
   const setupStatus = !repairs && hasOwnApp(projectDirectory) ? await setUp() : 0;
   if (setupStatus !== 0) return setupStatus;
   // setup may have chosen the provider
   const settings = loadSettings(projectDirectory);
+  if (beginEmpty) process.env[hookBeginEmptyVariable] = settings.prefix;
   const progress = openProgress(process.stdout, process.stderr);
   const work = repairs ? repair(settings, progress) : deploy(settings, progress, asks);
   const view = await work.finally(() => {

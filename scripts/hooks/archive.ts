@@ -9,16 +9,21 @@ import { openReport } from '../lib/report.js';
 import { closeArchives } from '../state/archives.js';
 import { openDocker } from '../access/docker.js';
 import { saveArchives } from '../operations/backups/archive-record.js';
+import { markDestroyed } from '../operations/backups/destroy-mark.js';
 import { archiveBeforeTeardown } from '../operations/backups/make-backup.js';
 
 await main(async () => {
-  const { prefix } = readHookCall('join', process.env).input;
+  const { input, cluster } = readHookCall('join', process.env);
+  const { prefix } = input;
   // a deploy also destroys Join, to replace it
   if (!isTearingDown(ancestorTerraform())) return 0;
   const report = openReport();
-  await archiveBeforeTeardown(prefix, report);
+  const isArchived = await archiveBeforeTeardown(prefix, report);
   // Veto is missing until a deploy of this version has run to its end
-  await saveArchives({ prefix, docker: openDocker() }, report);
+  const docker = openDocker();
+  await saveArchives({ prefix, docker }, report);
+  // also after Veto, whose mark the last WAL would void if the destroy is slow
+  if (isArchived) await markDestroyed(cluster, { docker, report });
   // Teardown may have done that already
   closeArchives(prefix);
   return 0;

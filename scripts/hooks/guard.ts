@@ -36,12 +36,10 @@ await main(async () => {
   if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
   // no hook runs when a cluster is deleted from its stack, so its secrets and archives may still be on record
   const isNew = !(await listObjects(docker)).some((object) => object.cluster === cluster.prefix);
-  if (isNew) {
-    // a restore may need its passwords, and replaces the rest
-    if (requestedRestore(cluster) === undefined) removeSecrets(secretsPath(cluster.prefix));
-    closeArchives(cluster.prefix);
-  }
+  if (isNew) closeArchives(cluster.prefix);
   await checkAndPrepareDeploy(cluster);
+  // A restore may need its passwords, and replaces the rest. That includes a restore that follows a refusal.
+  if (isNew && requestedRestore(cluster) === undefined) removeSecrets(secretsPath(cluster.prefix));
   beginFirstDeploy(cluster.prefix);
   console.log('ports and names are free, memory and disk suffice');
   return 0;

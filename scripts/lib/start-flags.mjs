@@ -5,7 +5,7 @@ import { SetupError } from '../../base/setup-error.mjs';
 
 export const startDescription = 'Start the stopped servers, repair the cluster, and show its status.';
 
-export const startUsage = `Usage: ${commandName('start', '--yes').replace(/(-- )?--yes/, '[$&]')}
+export const startUsage = `Usage: ${commandName('start', '--yes').replace(/(-- )?--yes/, '[$&]')} [--begin-empty]
 
 ${startDescription}
 
@@ -16,7 +16,8 @@ A standalone cluster, which is one without a CDKTF app, is also created or chang
 terminal, the command asks before a change that the review does not call Safe.
 
 Options:
-  -y, --yes, --auto-approve  do not ask`;
+  -y, --yes, --auto-approve  do not ask
+  --begin-empty              create a standalone cluster with an empty database, although it has backups`;
 
 /**
  * @param {readonly string[]} args
@@ -29,13 +30,13 @@ export function readStartFlags(args) {
     const value = process.env[`npm_config_${name}`] ?? '';
     return isRunByNpm('start') && value !== '' && value !== 'false';
   });
-  const given = args.filter((one) => !['-y', '--yes', '--auto-approve'].includes(one));
+  const given = args.filter((one) => !['-y', '--yes', '--auto-approve', '--begin-empty'].includes(one));
   const [argument, ...more] = [...given, ...kept.map((name) => `--${name.replace('_', '-')}`)];
   if (argument === undefined) return 'start';
   if (more.length === 0 && (argument === '--help' || argument === '-h')) return 'help';
   const value = shownArgument(argument);
   throw new SetupError(
-    `${commandName('start')} takes no argument but --yes, and was given ${JSON.stringify(value)}`,
+    `${commandName('start')} takes no argument but --yes and --begin-empty, and was given ${JSON.stringify(value)}`,
     'change settings in cdktf.json or by PGRAFT_* variables',
   );
 }

@@ -8,7 +8,7 @@ import {
   recordPath,
   type ClusterRecord,
 } from '../../cluster/cluster-record.js';
-import type { HookCluster } from '../../cluster/hook-input.js';
+import { hookBeginEmptyVariable, type HookCluster } from '../../cluster/hook-input.js';
 import { hostsOf, isActive } from '../../cluster/hosts.js';
 import { rememberedSettingsPath } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
@@ -75,13 +75,21 @@ export function openDeployRecord(prefix: string): DeployRecord {
 /** Call only right after the guards have passed: any unmanaged object that appears later belongs to this deploy. */
 export function beginFirstDeploy(prefix: string, root = projectDirectory): void {
   const attempt = currentAttempt(readRecord(recordPath(root, prefix)).firstDeploy);
-  changeRecord(prefix, { firstDeploy: { attempt, finished: false }, unmanaged: [] }, root);
+  const consent = hasBeginEmptyFlag(prefix, root) && { beginsEmpty: true as const };
+  changeRecord(prefix, { firstDeploy: { attempt, finished: false, ...consent }, unmanaged: [] }, root);
+}
+
+/** Whether `start --begin-empty` runs this deploy, or has begun the first deploy that this one resumes. */
+export function hasBeginEmptyFlag(prefix: string, root = projectDirectory): boolean {
+  const isResumed = readRecord(recordPath(root, prefix)).firstDeploy?.beginsEmpty === true;
+  return isResumed || process.env[hookBeginEmptyVariable] === prefix;
 }
 
 /** Record that the cluster has formed. A cluster that predates the record has no first deploy to finish. */
 export function finishFirstDeploy(prefix: string, root = projectDirectory): void {
   const { firstDeploy } = readRecord(recordPath(root, prefix));
-  changeRecord(prefix, { firstDeploy: firstDeploy && { ...firstDeploy, finished: true }, restore: undefined }, root);
+  const finished = firstDeploy && { attempt: firstDeploy.attempt, finished: true };
+  changeRecord(prefix, { firstDeploy: finished, restore: undefined }, root);
 }
 
 /**

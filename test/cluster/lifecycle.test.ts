@@ -5,6 +5,7 @@ import { ClusterProject } from '../support/cluster-project.js';
 import { removeObjectsWith } from '../support/docker-objects.js';
 import { eventually, happensWithin } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
+import { ensureImage } from '../support/image.js';
 import { readUrl } from '../support/primary-connection.js';
 import { docker, run } from '../support/shell.js';
 import { expectAgreement, expectStarted } from '../support/size.js';
@@ -102,10 +103,13 @@ describe('a cluster of three with backups', () => {
     expect(await project.sqlAtPrimary('select count(*) from writes', 'app')).toBe('0');
   });
 
-  it('is destroyed, and only its backups stay', async () => {
+  it('is destroyed, and only its backups stay, with the mark that lets it be created again', async () => {
     const gone = await project.npm('destroy', '--yes');
     expect(gone.status, gone.output).toBe(0);
     expect(await project.objects()).toEqual([]);
     expect((await run('docker', ['volume', 'inspect', backupsVolume(project.prefix)])).status).toBe(0);
+    const inVolume = ['--volume', `${backupsVolume(project.prefix)}:/backups:ro`, '--entrypoint', 'sh', ensureImage()];
+    const mark = await run('docker', ['run', '--rm', '--network', 'none', ...inVolume, '-c', 'cat /backups/*.ended']);
+    expect(mark.output).toBe('destroyed\n');
   });
 });

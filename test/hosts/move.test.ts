@@ -8,7 +8,7 @@ import { blockIn } from '../support/page-blocks.js';
 import { storeKeys } from '../support/s3-store.js';
 import { eventuallyAsk, psql, withParameters } from './application.js';
 import { closePorts } from './guide.js';
-import { commandDeadline, hostsSetting, Operator } from './operator.js';
+import { commandDeadline, hostsSetting, objectsOn, Operator } from './operator.js';
 import { openRig, type Rig, type TestHost } from './rig.js';
 import { openStore } from './store.js';
 
@@ -77,7 +77,7 @@ it('moves from one machine to three as the guide says, with every row and the sa
   await operators.shift()?.close();
 });
 
-it('comes back on three other machines after all have died, and clients keep their CA and password', async () => {
+it('does not begin empty on three other machines after all have died, but comes back there, and clients keep their CA and password', async () => {
   const [lost, oldUrl] = [operator, await operator.must('url')];
   const [keys, authority] = [join(rig.directory, 'backups.json'), join(rig.directory, 'ca.crt')];
   await lost.must('backup');
@@ -87,6 +87,11 @@ it('comes back on three other machines after all have died, and clients keep the
 
   await prepareMachines();
   await operators.shift()?.close();
+  // the checkout has neither a state nor a key of the archives
+  const forgotten = await operator.run(['node', 'scripts/run.mjs', 'start'], { env: storeKeys });
+  expect(forgotten.status, forgotten.output).toBe(1);
+  expect(forgotten.stderr).toMatch(/must not begin empty beside its own backups: bucket backups .* has its archive /);
+  expect((await objectsOn(hosts)).filter((name) => name.endsWith('-data'))).toEqual([]);
   const page = (heading: string) => blockIn('guide/disaster-recovery.md', heading);
   await operator.type(page('1. Put back the key').replace('/media/safe/backups.json', keys) + page('Standalone'));
   const url = await operator.must('url');

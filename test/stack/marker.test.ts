@@ -27,7 +27,7 @@ describe('the marker', () => {
   it('names the ways out that each kind of stack has', () => {
     expect(conditionOf(own()['shop-marker'])).toMatch(/set restoreFrom: .* set beginEmpty: /);
     expect(conditionOf(resources(synthesize(), 'terraform_data')['marker'])).toMatch(
-      /npm run restore -- --to latest --as pgraft.*npm run destroy, then npm start/,
+      /npm run restore -- --to latest --as pgraft.*npm run destroy, then npm start -- --begin-empty/,
     );
   });
 

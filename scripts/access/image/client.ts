@@ -11,7 +11,6 @@ export type NodeCommand =
   | readonly ['backups' | 'backup-settings' | 'try-backups' | 'verify-archive' | 'store-passwords' | 'keep-passwords']
   | readonly ['keep-recovery-files']
   | readonly ['access', 'set' | 'close']
-  | readonly ['end-archive', 'destroyed']
   | readonly ['fence', 'lift']
   | readonly ['follow', 'set' | 'poll' | 'status']
   | readonly ['takeover', 'measure' | 'status']

@@ -65,6 +65,30 @@ const findingCommit = String.raw`
 
 const reading = `\n  [[ -z "$(in_store repo-ls --filter="^$1[.]demoted$" || echo unknown)" ]] || in_store repo-get "$1.demoted"`;
 
+// It runs in the image of the deployed servers, and that of release 1c339b6 lacks the quick check of a store.
+const marking = `
+  ! declare -F expect_store >/dev/null || expect_store "$work/store"
+  names="$(in_store repo-ls "$1")"
+  [[ -n "$names" ]] || fail "the backup store does not have archive $1"
+  in_store repo-put "$1.ended" <<<destroyed`;
+
+// Prints "<name> <time>" for each note, and then "<name> <time of its newest WAL> <its ending>" for the newest archive.
+// A trial of the store may leave an empty directory, which is no archive.
+const findingNewest = String.raw`
+  expect_store "$work/store"
+  entries="$(in_store repo-ls --output=json --filter="^$1(-[0-9]{8}-[0-9]{6}(\.alive|\.ended)?|\.[0-9a-f]+\.begin-empty)$" | entry_times)"
+  sed -n '/^[^.]\+[.]/p' <<<"$entries"
+  for name in $(sed -n 's/^\([^. ]\+\) .*/\1/p' <<<"$entries" | sort -r); do
+    parts="$(in_store repo-ls --filter='^(archive|backup)$' "$name")"
+    [[ -n "$parts" ]] || continue
+    time=0 ending=''
+    segment="$(segments "$name/archive/pgraft" 1)"
+    [[ -z "$segment" ]] || time="$(in_store repo-ls --output=json "$segment" | entry_times | cut -d ' ' -f 2)"
+    [[ "$entries" != *"$name.ended "* ]] || ending="$(in_store repo-get "$name.ended" | tr -cd 'a-z')"
+    echo "$name $time $ending"
+    break
+  done`;
+
 const shell = (script: string, ...args: string[]) => ['bash', '-c', `${opening}${script}`, 'store', ...args];
 
 export const storeScripts = {
@@ -73,5 +97,7 @@ export const storeScripts = {
   list: (prefix: string) => shell(`\n  expect_store "$work/store"${listing}`, prefix),
   // a server's store has passed that check, which the image of release 1c339b6 lacks
   listInServer: (prefix: string) => ({ words: shell(listing, prefix), onlyReads: true }),
+  newest: (prefix: string) => shell(findingNewest, prefix),
+  markDestroyed: (archive: string) => shell(marking, archive),
   lastCommit: shell(findingCommit),
 };

@@ -70,6 +70,18 @@ export async function pullArchives(
   return { silent: usage.silent, ...(!isRead && { unanswered: records }) };
 }
 
+/**
+ * The archive that the servers write to, or would if they ran. backups.json is not asked, and nothing is written.
+ *
+ * @throws RecordsUnansweredError if no running server names one, and no majority gives the record
+ */
+export async function findArchiveOfServers(servers: Servers): Promise<Archive | undefined> {
+  const { used } = await askArchives(servers);
+  if (used.length > 0) return used.toSorted((one, other) => one.name.localeCompare(other.name)).at(-1);
+  const recorded = (await readServerRecords(servers.prefix, servers.docker)).get(record);
+  return recorded?.findLast(({ closed }) => closed !== true);
+}
+
 /** pullArchives() before a destroy, which goes on whatever the servers answer. */
 export async function saveArchives(servers: Servers, report: Report): Promise<void> {
   const { unanswered } = await pullArchives(servers);

@@ -180,16 +180,22 @@ export async function archiveNow(
   });
 }
 
-/** Archives the last writes. It only warns on failure, because a broken cluster or store must not block a destroy. */
-export async function archiveBeforeTeardown(prefix: string, report: Report): Promise<void> {
+/**
+ * Archives the last writes. It only warns on failure, because a broken cluster or store must not block a destroy.
+ *
+ * @returns whether they are archived
+ */
+export async function archiveBeforeTeardown(prefix: string, report: Report): Promise<boolean> {
   try {
     await withLive({ prefix }, async (live) => {
       const archived = await archiveNow(live, report, { deadline: deadlines.teardown, fix: 'the destroy continues' });
       if (archived === undefined) throw new UserError('no server accepts writes');
       await warnOfOpenGap(live, report);
     });
+    return true;
   } catch (error) {
     report.note(`warning: the archive may lack the last writes: ${messageOf(error)}`);
+    return false;
   }
 }
 

@@ -4,7 +4,7 @@ import { orUndefined, UserError } from '../../lib/errors.js';
 import { lineageFile, type LineArchive } from '../../state/lineage.js';
 import { openDocker, type Docker } from '../../access/docker.js';
 import { answeringEngines } from '../../access/engines.js';
-import { runIn, type Command } from '../../access/image/client.js';
+import { answerOf, runIn, type Command } from '../../access/image/client.js';
 import { storeScripts } from '../../access/image/store-scripts.js';
 import { archiveLines, wayToStore } from './backup-settings.js';
 import type { LocateOptions } from './locate-archive.js';
@@ -34,6 +34,8 @@ export interface StoreContent {
 export type ReadStore = (store: Store) => Promise<StoreContent>;
 
 const deadline = 120_000;
+/** Milliseconds for Docker to start and remove a temporary container. */
+const containerStart = 30_000;
 
 /** Has a running server write `files`, by name, beside `archive`. @param limit milliseconds @throws UserError */
 export async function putBeside(
@@ -60,6 +62,32 @@ async function runInServer(
   if (timedOut === true)
     throw new UserError(`${container}: the backup store has not answered within ${options.deadline / 1000} s`);
   throw new UserError(`${container}: ${cause}`);
+}
+
+interface StoreRun {
+  readonly prefix: string;
+  readonly image: string;
+  /** Its first engine runs the container. */
+  readonly docker: Docker;
+  readonly access: 'ro' | 'rw';
+  /** Milliseconds. */
+  readonly deadline: number;
+}
+
+/** Runs one of storeScripts in a temporary container. @returns its output @throws UserError */
+export async function runAtStore(
+  { s3 }: Store,
+  command: readonly string[],
+  { image, deadline: limit, ...reach }: StoreRun,
+): Promise<string> {
+  const { engine, ...way } = await wayToStore({ name: '', encryption: '', s3 }, reach);
+  // The container ends by itself, because one that is left would keep a destroy from removing the network.
+  const limited = `timeout "$0" "$@" || { ended=$?; [ $ended != 124 ] || echo "pgraft-node: the backup store has not answered within $0 s" >&2; exit $ended; }`;
+  const container = { ...way, image, entrypoint: 'sh', command: ['-c', limited, String(limit / 1000), ...command] };
+  const options = { input: storeLines({ s3 }).join('\n'), deadline: limit + containerStart };
+  const { ok, stdout, cause } = answerOf(await engine.runContainer(container, options));
+  if (ok) return stdout;
+  throw new UserError(`${engine.machine === undefined ? '' : `on ${engine.name}, `}${cause}`);
 }
 
 /** For putBeside(): what tells a standby cluster that upgraded data continues its own. */

@@ -119,6 +119,7 @@ async function actBetweenRules(cluster: HookCluster, tools: Tools): Promise<void
       });
     const isRestoreDue = await closeArchivesToRestore(cluster, docker);
     deploy = { ...deploy, isRestoreDue: async () => Promise.resolve(isRestoreDue) };
+    await pass('own backups');
     // the quickest trial comes first
     enforce(await tryStore(cluster, tools, (await deploy.site()).following?.archive), report);
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too

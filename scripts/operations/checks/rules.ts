@@ -23,6 +23,7 @@ import { markedRefusals } from './expect-machines.js';
 import { checkRestore, checkSource } from './first-data-checks.js';
 import { checkHost } from './host-check.js';
 import { checkMarker } from './marker-check.js';
+import { checkOwnBackups } from './own-backups-check.js';
 import { trySettings } from './trial.js';
 import type { Rule } from './walk-rules.js';
 import { afresh } from '../../lib/one-reading.js';
@@ -82,6 +83,13 @@ const table = [
     check: checkPostgresVersion,
   },
   { name: 'host', about: 'the ports, the memory, the disk', needs: ['data'], check: checkHost },
+  {
+    name: 'own backups',
+    about: 'the archives in the backup store',
+    concerns: ({ backup }) => backup !== undefined,
+    needs: ['data'],
+    check: checkOwnBackups,
+  },
   {
     name: 'settings',
     about: 'the settings',

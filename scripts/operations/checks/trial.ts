@@ -78,7 +78,7 @@ export async function tryStore(cluster: HookCluster, { docker, report }: Tools, 
 }
 
 /** `restore --as` puts the data of a copy into a volume before it deploys that copy. */
-async function hasRestoredData({ prefix, server }: HookCluster, docker: Docker): Promise<boolean> {
+export async function hasRestoredData({ prefix, server }: HookCluster, docker: Docker): Promise<boolean> {
   const volume = volumeName(prefix, firstServerId(docker));
   const engine = docker.engineOf(volume);
   if (!(await engine.hasVolume(volume))) return false;

@@ -5,7 +5,7 @@ import { hookCluster } from '../../../cluster/container-definition.js';
 import { fileProblems } from '../../../cluster/declared-packages.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageTag } from '../../../cluster/image-tag.js';
-import { lossText, reportsLoss } from '../../../cluster/marker.js';
+import { lossText, reportsLoss, reportsOwnBackups } from '../../../cluster/marker.js';
 import { doubtsOf } from '../../../cluster/settings/doubts.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { clusterTopology } from '../../../cluster/topology.js';
@@ -157,6 +157,7 @@ async function startClusterLocked(
   }
   // running it again would not help
   if (status !== 0 && reportsLoss(cause)) throw new UserError(lossText(cluster));
+  if (status !== 0 && reportsOwnBackups(cause)) throw new UserError(cause);
   if (status !== 0) {
     const why = (await whyUnreachable(docker)) ?? cause;
     throw new UserError(`${why}\n${commandName('start')} resumes from there; the full Terraform output is in ${log}`);

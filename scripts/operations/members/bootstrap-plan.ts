@@ -57,7 +57,7 @@ function planFormed(nodes: readonly AnsweredNode[]): BootstrapPlan {
   if (empty.length === nodes.length) {
     return stop(
       'the cluster existed, and now no server has any data: all volumes were lost. No empty database is created in their place; ' +
-        `restore the volumes from a backup and deploy again, or give the data up: ${commandName('destroy')}, then ${commandName('start')}`,
+        `restore the volumes from a backup and deploy again, or give the data up: ${commandName('destroy')}, then ${commandName('start', '--begin-empty')}`,
     );
   }
   // an empty server with a formation token was interrupted during the bootstrap, before its clone finished

@@ -15,6 +15,7 @@ import { enforceAccess } from '../access/enforce.js';
 import { changeArchives } from '../backups/archive-record.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
 import { awaitFirstBackup } from '../backups/first-backup.js';
+import { useUpBeginEmpty } from '../backups/newest-archive.js';
 import { sealArchives } from '../backups/seal-archives.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { hasCredentials, updateCredentialsAuthority } from '../credentials/write-credentials.js';
@@ -73,6 +74,8 @@ export const steps: readonly Step[] = [
   // Version has it too, so that any deploy that changes something brings a new URL
   { name: 'heartbeat', hooks: ['join', 'version'], modes: anySite, run: heartbeat },
   { name: 'backups', hooks: ['join'], beforeDeploy: true, modes: withPrimary, run: backups },
+  // Version has it too, for a value that a release has left in the code
+  { name: 'begin empty', hooks: ['join', 'version'], modes: withPrimary, run: beginEmpty },
   { name: 'replication', hooks: [], beforeDeploy: true, modes: withPrimary, run: repairReplication },
   { name: 'tls', hooks: ['join'], modes: withPrimary, run: tls },
   // `site` and `tls` may have changed the CA. A deploy has its own hooks for the credentials volumes
@@ -135,6 +138,10 @@ async function heartbeat(run: Run): Promise<void> {
 async function backups({ cluster, hook, site, docker, report }: Run): Promise<void> {
   const tools = { docker, report: hook === undefined ? nestedReport(() => undefined) : report };
   await sendBackupSettings(cluster, tools, site?.promotion?.plan?.acceptedAt);
+}
+
+async function beginEmpty(run: Run): Promise<void> {
+  await useUpBeginEmpty(run.cluster, run);
 }
 
 /** Also renews a certificate that expires soon. Only a deploy turns TLS off. */

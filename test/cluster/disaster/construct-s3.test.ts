@@ -21,6 +21,7 @@ let props: object;
 let backup: { schedule: string; s3: object; recipients: string[] };
 let url: string;
 let refusedFirst: Ended;
+let refusedEmpty: Ended;
 
 /** The request that a recovery begins with, which a policy for only `<path>/*` refuses. */
 const refusal = `the store refuses access (HeadObject on /backups${path})`;
@@ -43,6 +44,10 @@ beforeAll(async () => {
   Object.assign(app.env, store.env, store.keys);
   store.proxy.set({ policy: insidePath });
   refusedFirst = await store.during(app.prefix, async () => app.deploy());
+  // it stays in the code through the loss of the cluster
+  props = { ...props, beginEmpty: 'the first day' };
+  declare(app, props, { restores: false });
+  refusedEmpty = await store.during(app.prefix, async () => app.deploy());
   store.proxy.set({ policy: guidePolicy });
   await store.during(app.prefix, async () => app.mustDeploy());
   url = await credentialsUrl(app);
@@ -57,9 +62,16 @@ afterAll(async () => {
   await app.close();
 });
 
-it('refuses a first deploy whose keys allow backups and no recovery', () => {
+it('refuses a first deploy that cannot list the store', () => {
   expect(refusedFirst.status).toBe(1);
   expect(oneLine(refusedFirst)).toContain(
+    `cannot be listed, and may have some: the backup store cannot be used: ${refusal}`,
+  );
+});
+
+it('refuses a first deploy whose keys allow backups and no recovery, also with beginEmpty', () => {
+  expect(refusedEmpty.status).toBe(1);
+  expect(oneLine(refusedEmpty)).toContain(
     `no server was changed: a recovery of this cluster from its backup store would fail: ${refusal}`,
   );
 });
@@ -122,7 +134,7 @@ it("backs up, expires, verifies and rehearses with the guide's policy", async ()
   );
 });
 
-it('comes back on an empty machine with a private key, and an application with its old URL reads all rows', async () => {
+it('does not begin empty on an empty machine, but comes back with a private key, and an application with its old URL reads all rows', async () => {
   await askInside(app, url, moved.createWords);
   // the machine had got the data from this architecture, and had all but finished its own rebuild
   const progress = `former = '${moved.ownArchitecture}', rebuilt = '${await askInside(app, url, moved.indexFiles)}'`;
@@ -131,6 +143,12 @@ it('comes back on an empty machine with a private key, and an application with i
   await site.archive();
   await store.leave(app.prefix);
   await site.loseMachine('cdktf.out', 'terraform.platform.tfstate');
+  declare(app, props, { restores: false });
+  const forgotten = await store.during(app.prefix, async () => app.deploy());
+  expect(oneLine(forgotten)).toMatch(
+    /has used up the value of beginEmpty\. To restore it from its backups, set restoreFrom/,
+  );
+  expect(await app.servers()).toEqual({});
   declare(app, props, { restores: true });
   const deployed = await site.type('A construct');
   expect(deployed.status, deployed.output).toBe(0);

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Secrets } from '../../../scripts/state/secrets.js';
@@ -77,10 +77,26 @@ it('overwrites neither a running cluster, nor the protected volumes of one witho
   expect(refused.stderr).toContain(project.container('replica1-data'));
 });
 
-it('comes back on an empty machine, and an application with its old URL reads all rows', async () => {
+it('does not begin empty on an empty machine, as the review says, also when npm start is repeated', async () => {
   await site.loseMachine('cdktf.out');
   untouched = checksumsIn(join(site.folder, origin));
-  const restored = await site.type('1. Put back the key', 'A folder', 'Standalone');
+  await site.type('A folder');
+  // a destroyed copy, whose name begins alike and whose archive is later
+  const ofCopy = join(site.folder, `${project.prefix}-copy-29990101-000000`);
+  mkdirSync(join(ofCopy, 'archive'), { recursive: true });
+  writeFileSync(`${ofCopy}.ended`, 'destroyed\n');
+  const refusal = new RegExp(`has its archive ${origin}\\. .*--as ${project.prefix}\\. .*npm start -- --begin-empty`);
+  expect((await project.npm('plan')).stdout.replaceAll(/\s+/g, ' ')).toMatch(refusal);
+  for (const refused of [await project.start(), await project.start()]) {
+    expect(refused.status, refused.output).toBe(1);
+    expect(refused.stderr).toMatch(refusal);
+    expect(refused.stderr).not.toContain('resumes from there');
+  }
+  expect(await project.objects()).toEqual([]);
+});
+
+it('comes back there, and an application with its old URL reads all rows', async () => {
+  const restored = await site.type('1. Put back the key', 'Standalone');
   expect(restored.status, restored.output).toBe(0);
   expect(restored.output).not.toContain('warning');
   expect(await ask(secondUrl, count)).toBe('300');
@@ -129,4 +145,29 @@ it('can be run again, and has the password of the restored moment, also where st
   expect(await ask(firstUrl, count)).toBe('100');
   expect(await url()).toMatchObject({ stdout: firstUrl, stderr: noPasswordWarning });
   expect(checksumsIn(join(site.folder, origin))).toEqual(untouched);
+});
+
+it('is created again after a destroy of its stopped servers, which marks only the archive in use', async () => {
+  project.configure({ nodes: 1, backup: context.backup });
+  // this ends protectData more quickly than a deploy
+  await docker('rm', '--force', ...(await holdersOf(project.prefix)));
+  await docker('stop', ...(await servers()));
+  const inUse = archivesIn(site.file('backups.json')).at(-1) ?? '';
+  const destroyed = await project.npm('destroy', '--yes');
+  expect(destroyed.status, destroyed.output).toBe(0);
+  expect(readFileSync(join(site.folder, `${inUse}.ended`), 'utf8')).toBe('destroyed\n');
+  expect(existsSync(join(site.folder, `${origin}.ended`))).toBe(false);
+  await project.mustStart();
+});
+
+it('begins empty only with the flag after a destroy that has found its data lost', async () => {
+  await site.loseDocker();
+  await site.type('A folder');
+  const destroyed = await project.npm('destroy', '--yes');
+  expect(destroyed.status, destroyed.output).toBe(0);
+  expect(destroyed.output).toMatch(/no backups are marked as destroyed.*npm start -- --begin-empty/);
+  expect((await project.start()).stderr).toContain('must not begin empty');
+  const started = await project.npm('start', '--begin-empty');
+  expect(started.status, started.output).toBe(0);
+  expect(await project.sqlAtPrimary("select to_regclass('orders') is null", 'app')).toBe('t');
 });

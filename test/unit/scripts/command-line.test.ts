@@ -32,7 +32,7 @@ describe('an option that was typed before --, which npm keeps for itself,', () =
     ['--nodes', { npm_config_nodes: '5' }],
   ])('is reported by npm start: %s', async (option, kept) => {
     const { output } = await run('start', [], { npm_lifecycle_event: 'start', ...kept });
-    expect(output).toContain(`npm start takes no argument but --yes, and was given "${option}"`);
+    expect(output).toContain(`npm start takes no argument but --yes and --begin-empty, and was given "${option}"`);
   });
 
   it('is ignored when it belongs to a command that runs this one', async () => {

@@ -131,7 +131,6 @@ function node(world: FakeWorld, server: FakeServer, words: readonly string[], in
     case 'settings':
     case 'store-passwords':
     case 'keep-recovery-files':
-    case 'end-archive':
       return change();
     case 'configure':
       return change(() => {

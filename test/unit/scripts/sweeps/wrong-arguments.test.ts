@@ -8,8 +8,8 @@ const server = 'give the name of a server (replica1), its container or its id';
 
 /** The command, its arguments and the expected error. */
 const rows: readonly [command: string, args: readonly string[], says: string][] = [
-  ['start', ['--bogus'], 'npm start takes no argument but --yes, and was given "--bogus"'],
-  ['start', [''], 'npm start takes no argument but --yes, and was given ""'],
+  ['start', ['--bogus'], 'npm start takes no argument but --yes and --begin-empty, and was given "--bogus"'],
+  ['start', [''], 'npm start takes no argument but --yes and --begin-empty, and was given ""'],
   ['start', [long], `was given "${cutOff}"`],
   ['status', ['--bogus'], "unknown option '--bogus'"],
   ['status', ['replica1'], '"replica1": too many arguments, this command takes none'],
@@ -67,7 +67,11 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
   ['pgraft_cluster', ['help', 'stauts'], 'there is no command "stauts"; choose one of '],
   ['pgraft_cluster', [long], `there is no command "${cutOff}"`],
   ['pgraft_cluster', ['status', '--bogus'], "unknown option '--bogus'"],
-  ['pgraft_cluster', ['start', '--bogus'], 'npm start takes no argument but --yes, and was given "--bogus"'],
+  [
+    'pgraft_cluster',
+    ['start', '--bogus'],
+    'npm start takes no argument but --yes and --begin-empty, and was given "--bogus"',
+  ],
 ];
 
 describe('a wrong argument is one line and exit status 1:', () => {

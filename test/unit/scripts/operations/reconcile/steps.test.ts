@@ -70,13 +70,13 @@ describe('a hook runs its own steps', () => {
   it.each([
     [
       'join',
-      'version declaration site heartbeat backups tls access architecture upgrade passwords restarts extensions certificates',
+      'version declaration site heartbeat backups begin empty tls access architecture upgrade passwords restarts extensions certificates',
       'version declaration site heartbeat access certificates',
     ],
     ['catalog', 'declaration access catalog certificates', 'declaration access certificates'],
     [
       'version',
-      'version declaration site records heartbeat access architecture extensions takeover images first backup preference registry',
+      'version declaration site records heartbeat begin empty access architecture extensions takeover images first backup preference registry',
       'version declaration site records heartbeat access takeover images registry',
     ],
     ['protect', 'protection', 'protection'],
