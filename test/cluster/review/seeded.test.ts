@@ -7,13 +7,14 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { backupsVolume } from '../../../cluster/topology.js';
 import type { Review } from '../../../scripts/plan/review.js';
 import { byDepth } from '../../support/depth.js';
 import { picker } from '../../support/lots.js';
 import { OwnApp } from '../../support/own-app.js';
 import { containerEvents } from '../../support/planned.js';
 import { seed } from '../../support/seed.js';
-import type { Ended } from '../../support/shell.js';
+import { run, type Ended } from '../../support/shell.js';
 import { mismatches, type Course } from './compare.js';
 import { codeOf, dealEdits, edits, parseEdits, withDatabases, type Design, type Edit, type Stock } from './edits.js';
 import { fill, notInForce, observe, tamper } from './observe.js';
@@ -138,6 +139,9 @@ describe(`the review tells what the deploy does, with seed ${seed}:`, () => {
       if (current !== from || old?.primary !== undefined) return;
       // The servers are gone. Their code comes back if their volumes are left, or if there is no other.
       if (old?.volumes.size === 0 && to.removal === undefined) current = to;
+      // a deleted line marks no archive as destroyed, and the cluster would not begin empty beside it
+      if (old?.volumes.size === 0)
+        await run('docker', ['volume', 'rm', '--force', backupsVolume(current.props.prefix)]);
       await tryOut(`${title}, and ${current === to ? 'again' : 'back'}`, current);
     },
     15 * 60_000,
