@@ -182,6 +182,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
     },
     reloadable: reloadableLines(settings),
     ...(settings.backup !== undefined && { backup: settings.backup }),
+    ...(settings.declinesBackup && { declinesBackup: true }),
     ...(settings.standbyOf !== undefined && { standbyOf: settings.standbyOf }),
     ...(heartbeat !== undefined && { heartbeat }),
     ...(tls !== undefined && { tls }),

@@ -14,7 +14,7 @@ export interface Declaration {
 
 /**
  * Without what is meant for one deploy alone: a restore or empty start, a risky shrink or upgrade, drops, machines that
- * are to go, and the paths of package files.
+ * are to go, the paths of package files, and the consent to begin without backups.
  */
 export function lastingPart({ cluster, catalog }: Declaration): Declaration {
   const machines = cluster.machines?.filter(isActive);
@@ -25,6 +25,7 @@ export function lastingPart({ cluster, catalog }: Declaration): Declaration {
       server: { ...cluster.server, packageFiles: undefined },
       restoreFrom: undefined,
       beginEmpty: undefined,
+      declinesBackup: undefined,
       dropDatabases: undefined,
       maxUpgradePause: undefined,
       upgradeWithoutBackup: undefined,

@@ -137,6 +137,8 @@ export const hookClusterSchema = z.strictObject({
   reloadable: z.string(),
   /** @default - there are none */
   backup: backupSettings,
+  /** The cluster has `hosts`, and `backup: false`. The servers do not store it. @default - it has not said so */
+  declinesBackup: z.literal(true).optional(),
   /** @default - it follows no cluster */
   standbyOf: standbySettings,
   /** The name of the variable with its URL, which is always this cluster's own. @default - it makes no calls */

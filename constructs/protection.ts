@@ -52,7 +52,10 @@ export class Protection extends Construct {
     });
     // The error of prevent_destroy comes last in a long output, whose end the cdktf CLI can lose.
     if (protectData && ancestors().some((facts) => actionOf(facts) === 'destroy')) {
-      const warning = `cluster ${prefix} has protectData, so a destroy of its stack is refused. To delete its data, set that to false, deploy, then destroy again`;
+      const why = cluster.machines === undefined ? '' : ', as is the default with hosts';
+      const warning =
+        `cluster ${prefix} has protectData${why}, so a destroy of its stack is refused. To delete its data, set that to false, deploy, then destroy again. ` +
+        'If its first deploy has never succeeded, leave the deploy out';
       warn(this, warning);
     }
   }

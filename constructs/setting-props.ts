@@ -179,8 +179,8 @@ export interface PgraftSettings {
    */
   readonly allowFrom?: readonly string[] | undefined;
   /**
-   * Whether and how the cluster makes backups, from which you can restore the data to a point in time. Write `true` to
-   * use the defaults.
+   * Whether and how the cluster makes backups, from which you can restore the data to a point in time. A new cluster
+   * with `hosts` needs either `s3` and `recipients`, or the value `false`. Write `true` to use the defaults.
    * @default - none
    */
   readonly backup?: boolean | PgraftBackup | undefined;
@@ -223,11 +223,12 @@ export interface PgraftSettings {
    */
   readonly requireTls?: boolean | undefined;
   /**
-   * Whether the volumes are protected from being deleted. Neither a destroy nor a change of your code can delete them,
-   * except that a deploy which shrinks the cluster deletes the volumes of the servers that leave. The protection lasts
-   * until a deploy has turned it off. If you delete the construct of a protected cluster, the deploy stops the servers
-   * and then fails to delete the volumes, so the data stays.
-   * @default false
+   * Whether the volumes are protected from being deleted. They are by default if the cluster has `hosts`, unless it is
+   * a copy from `restore --as`. Neither a destroy nor a change of your code can delete them, except that a deploy which
+   * shrinks the cluster deletes the volumes of the servers that leave. The protection lasts until a deploy has turned
+   * it off. If you delete the construct of a protected cluster, the deploy stops the servers and then fails to delete
+   * the volumes, so the data stays.
+   * @default - true with `hosts`, and otherwise false
    */
   readonly protectData?: boolean | undefined;
   /**

@@ -59,7 +59,8 @@ export const commands: Benchmark = {
 
 /** All on the same two clusters. */
 async function measureCases(chosen: readonly Case[], tools: Tools, rig?: Rig): Promise<Series[]> {
-  const context = rig && { hosts: hostsSetting(rig.hosts) };
+  // only this checkout would protect the data by default, and do more work for that
+  const context = rig && { hosts: hostsSetting(rig.hosts), backup: false, protectData: false };
   const sides: Side[] = [];
   try {
     sides.push({ label: 'this checkout', project: await ClusterProject.open(context, '-own'), rig });

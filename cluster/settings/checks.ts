@@ -40,7 +40,10 @@ export class SettingsError extends Error {
  * @param source names that code in messages
  * @throws SettingsError with every mistake
  */
-export function checkSettings(values: Readonly<Record<string, unknown>>, source: string): ClusterSettings {
+export function checkSettings(settings: Readonly<Record<string, unknown>>, source: string): ClusterSettings {
+  // the result of parseSettings() has `backup: false` in this form
+  const { declinesBackup, ...values } = settings;
+  if (declinesBackup === true) values['backup'] ??= false;
   const defaults: Readonly<Record<string, unknown>> = schema.parse({});
   // `values` may come from parseSettings(), whose defaults must not count as the user's choices
   const isChosen = (key: string, value: unknown) =>
@@ -62,7 +65,13 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[], { i
   if (!result.success) {
     throw new SettingsError([...mistakes, ...result.error.issues.map((issue) => describe(issue, given))]);
   }
-  const settings = { ...result.data, nodes: machinesOf(result.data)?.filter(isActive).length ?? result.data.nodes };
+  const hasHosts = result.data.hosts !== undefined;
+  const settings: ClusterSettings = {
+    ...result.data,
+    nodes: machinesOf(result.data)?.filter(isActive).length ?? result.data.nodes,
+    protectData: result.data.protectData ?? hasHosts,
+    ...(hasHosts && given.get('backup')?.value === false && { declinesBackup: true }),
+  };
   mistakes.push(
     ...portMistakes(settings, given),
     ...memoryMistakes(settings, given),
@@ -217,7 +226,7 @@ function hostsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Giv
   // an unchanged checkout has nodes in its cdktf.json
   const isCounted = counted !== undefined && !/(cdktf|settings)\.json/.test(counted.source);
   const removal = inCode
-    ? 'set shrinkBelowMajority to delete the cluster with its data'
+    ? 'delete the cluster with its data: first deploy protectData: false without these marks, then set shrinkBelowMajority'
     : `run ${commandName('destroy')}`;
   const causes: Partial<Record<Key, string | false>> = {
     hosts:

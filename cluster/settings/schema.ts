@@ -335,7 +335,8 @@ const entries = {
     variable: 'PGRAFT_BACKUP',
     schema: backupSettings,
     form: asFeature('PgraftBackup', '{"schedule": "02:00", "days": 14}'),
-    description: 'Whether and how the cluster makes backups, from which you can restore the data to a point in time',
+    description:
+      'Whether and how the cluster makes backups, from which you can restore the data to a point in time. A new cluster with `hosts` needs either `s3` and `recipients`, or the value `false`',
     see: '../guide/backups.md',
   },
   standbyOf: {
@@ -389,10 +390,12 @@ const entries = {
   },
   protectData: {
     variable: 'PGRAFT_PROTECT_DATA',
-    schema: flag.default(false),
+    // check() gives the default, which depends on hosts
+    schema: flag.optional(),
     form: asFlag,
     description:
-      'Whether the volumes are protected from being deleted. Neither a destroy nor a change of your code can delete them, except that a deploy which shrinks the cluster deletes the volumes of the servers that leave. The protection lasts until a deploy has turned it off. If you delete the construct of a protected cluster, the deploy stops the servers and then fails to delete the volumes, so the data stays',
+      'Whether the volumes are protected from being deleted. They are by default if the cluster has `hosts`, unless it is a copy from `restore --as`. Neither a destroy nor a change of your code can delete them, except that a deploy which shrinks the cluster deletes the volumes of the servers that leave. The protection lasts until a deploy has turned it off. If you delete the construct of a protected cluster, the deploy stops the servers and then fails to delete the volumes, so the data stays',
+    propDefault: 'true with `hosts`, and otherwise false',
     see: '../guide/operate.md#protect-the-data',
   },
   shrinkBelowMajority: {
@@ -426,7 +429,11 @@ export const schema = z.strictObject(
   },
 );
 
-export type ClusterSettings = Readonly<z.output<typeof schema>>;
+export type ClusterSettings = Readonly<z.output<typeof schema>> & {
+  readonly protectData: boolean;
+  /** The cluster has `hosts`, and `backup` is `false` rather than unset. Either way `backup` is undefined here. */
+  readonly declinesBackup?: true;
+};
 
 export function isSetting(name: string): name is Key {
   return Object.hasOwn(entries, name);

@@ -4,7 +4,15 @@
  */
 import type { Hosts } from '../hosts.js';
 import { check, type Given } from './checks.js';
-import { defaultOf, isSetting, settingNames, settingTable, variableOf, type ClusterSettings } from './schema.js';
+import {
+  defaultOf,
+  isSetting,
+  settingNames,
+  settingTable,
+  variableOf,
+  type ClusterSettings,
+  type Key,
+} from './schema.js';
 import { prefixMistake } from './types.js';
 
 /** Variables that start like ours without being settings. */
@@ -34,6 +42,11 @@ export interface SettingsSources {
 export function parseSettings(sources: SettingsSources): ClusterSettings {
   const { given, mistakes } = gather(sources);
   return check(given, mistakes);
+}
+
+/** Whether one of the sources has the setting, so that its value is no default. */
+export function isGivenIn(sources: SettingsSources, key: Key): boolean {
+  return gather(sources).given.has(key);
 }
 
 function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes: string[] } {

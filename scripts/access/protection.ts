@@ -57,21 +57,20 @@ export async function refuseWhileProtected(
 ): Promise<void> {
   const { held } = await readProtection(prefix, docker);
   const refusal = `cluster ${prefix} was not destroyed`;
-  if (protectData) {
-    const volumes = await rowsOfAll(docker, ['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
-    if (held.length + volumes.length === 0) return;
-    const deploy = held.length === 0 ? '' : ', deploy that';
-    throw new UserError(
-      `${refusal}: protectData is set. To delete its data, set it to false${deploy}, then destroy again`,
-    );
-  }
-  if (held.length === 0) return;
   const removals = [...new Set(held.map((volume) => dockerOn(docker.engineOf(volume))))].map(
     (command) => `${command} rm --force $(${command} ps --all --quiet --filter label=${holderLabels.prefix}=${prefix})`,
   );
+  const byHand = `If it can no longer be deployed, remove the containers that protect its volumes by hand: ${removals.join('; ')}`;
+  if (protectData) {
+    const volumes = await rowsOfAll(docker, ['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
+    if (held.length + volumes.length === 0) return;
+    const state = docker.machines === undefined ? 'set' : 'on, as it is by default with hosts';
+    const rest = held.length === 0 ? 'then destroy again' : `deploy that, then destroy again. ${byHand}`;
+    throw new UserError(`${refusal}: protectData is ${state}. To delete its data, set it to false, ${rest}`);
+  }
+  if (held.length === 0) return;
   throw new UserError(
-    `${refusal}: it stays protected until a deploy has turned protectData off. To delete its data, deploy, then destroy again. ` +
-      `If it can no longer be deployed, remove the containers that protect its volumes by hand: ${removals.join('; ')}`,
+    `${refusal}: it stays protected until a deploy has turned protectData off. To delete its data, deploy, then destroy again. ${byHand}`,
   );
 }
 

@@ -22,7 +22,7 @@ export const command = openCommand('init')
     'one machine for each server, as in deploy@10.0.0.1,deploy@db2=10.0.0.2; without it, three servers run on this computer',
     list,
   )
-  .option('--bucket <name>', 'the S3 bucket for the backups; without it, the cluster has no backups')
+  .option('--bucket <name>', 'the S3 bucket for the backups, or none to have no backups; --hosts needs it')
   .option('--endpoint <host>', "the host of the bucket's store, such as s3.eu-west-1.amazonaws.com")
   .option('--region <name>', "the bucket's region; by default the one in Amazon's endpoint, or else us-east-1")
   .option('--recipients <list>', 'public age keys that may restore the backups; without it, a key pair is made', list)

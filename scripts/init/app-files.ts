@@ -80,7 +80,7 @@ function propLines(project: Project): string[] {
   if (project.hosts === undefined) return ['nodes: 3,', ...backupLines(project)];
   return [
     ...hostsLines(project.hosts),
-    ...backupLines(project),
+    ...(project.bucket === undefined ? ['backup: false,'] : backupLines(project)),
     'protectData: true,',
     'pooler: true,',
     'exporter: true,',

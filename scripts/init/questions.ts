@@ -1,6 +1,6 @@
 /** Asks for the name, the machines and the bucket. */
 import { SettingsError } from '../../cluster/settings/checks.js';
-import { amazonRegion, readValue, type Flag, type Values } from './values.js';
+import { amazonRegion, endpointMistakes, noBucket, readValue, type Flag, type Values } from './values.js';
 
 /** Shows the text, and gives the trimmed answer. */
 export type Ask = (question: string) => Promise<string>;
@@ -14,7 +14,7 @@ interface Question {
   readonly appliesTo?: (values: Values) => boolean;
 }
 
-const hasBucket = ({ bucket }: Values) => bucket !== undefined;
+const hasBucket = ({ bucket }: Values) => bucket !== undefined && bucket !== noBucket;
 
 const questions: readonly Question[] = [
   { flag: 'name', text: 'What is the name of the cluster, such as shop-db?' },
@@ -29,6 +29,12 @@ const questions: readonly Question[] = [
     flag: 'bucket',
     text: 'Which S3 bucket gets the backups? Leave this empty to have no backups.',
     isOptional: true,
+    appliesTo: ({ hosts }) => hosts === undefined,
+  },
+  {
+    flag: 'bucket',
+    text: `Which S3 bucket gets the backups? If the data needs no backups, answer ${noBucket}.`,
+    appliesTo: ({ hosts }) => hosts !== undefined,
   },
   {
     flag: 'endpoint',
@@ -48,19 +54,21 @@ export async function withAnswers(given: Values, ask: Ask): Promise<Values> {
   let values = given;
   for (const question of questions) {
     if (question.flag in values || question.appliesTo?.(values) === false) continue;
-    values = { ...values, ...(await answerTo(question, ask)) };
+    values = { ...values, ...(await answerTo(question, values, ask)) };
   }
   return values;
 }
 
 /** A wrong answer gets its explanation, and the question again. */
-async function answerTo({ flag, text, isOptional = false }: Question, ask: Ask): Promise<Values> {
+async function answerTo({ flag, text, isOptional = false }: Question, earlier: Values, ask: Ask): Promise<Values> {
   let mistakes: readonly string[] = [];
   for (;;) {
     const answer = await ask([...mistakes, text, '> '].join('\n'));
     if (answer === '' && isOptional) return {};
     try {
-      return readValue(flag, answer);
+      const value = readValue(flag, answer);
+      mistakes = flag === 'endpoint' ? endpointMistakes({ ...earlier, ...value }) : [];
+      if (mistakes.length === 0) return value;
     } catch (error) {
       if (!(error instanceof SettingsError)) throw error;
       ({ mistakes } = error);

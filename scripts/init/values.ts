@@ -32,6 +32,9 @@ export type Flags = { readonly [F in Flag]?: string };
 export type Values = Partial<AllValues>;
 export type Project = Values & Pick<AllValues, 'name'>;
 
+/** In place of a bucket, it is the user's choice to have no backups. */
+export const noBucket = 'none';
+
 /** Each throws a SettingsError whose mistakes have the value, the cause and the fix. */
 const readers: { readonly [F in Flag]: (text: string) => AllValues[F] } = {
   name: (text) => parsed(prefix, text, () => text),
@@ -81,17 +84,35 @@ export function readValue(flag: Flag, text: string): Values {
 }
 
 /** @throws SettingsError if a value lacks another one */
-export function completed({ name, ...values }: Values): Project {
+export function completed({ name, bucket, ...others }: Values): Project {
+  const values = { ...others, ...(bucket !== undefined && bucket !== noBucket && { bucket }) };
   const mistakes = (Object.keys(values) as Flag[]).flatMap((flag) =>
     Object.entries(needs[flag] ?? {})
       .filter(([needed]) => !(needed in values))
       .map(([needed, what]) => `--${flag} needs --${needed}; give it ${what}`),
   );
+  mistakes.push(...endpointMistakes(values).map((cause) => `--endpoint ${cause}`));
+  if (values.hosts !== undefined && bucket === undefined)
+    mistakes.push(
+      `--hosts needs --bucket; give it the S3 bucket for the backups, or write --bucket ${noBucket} if the data needs no backups`,
+    );
   if (name === undefined)
     mistakes.unshift("init has no terminal on which to ask for the cluster's name; give it as in --name shop-db");
   if (name === undefined || mistakes.length > 0) throw new SettingsError(mistakes);
   const region = values.region ?? amazonRegion(values.endpoint);
   return { name, ...values, ...(region !== undefined && { region }) };
+}
+
+/** The hosts of stores that give each bucket a host name of its own. A private store's host may well begin like its bucket. */
+const publicStore =
+  /^s3[.-].*\.|(^|\.)(digitaloceanspaces|storage\.googleapis|r2\.cloudflarestorage|linodeobjects|your-objectstorage|aliyuncs)\.com(:|$)/i;
+
+/** A provider's console shows the bucket's own URL, and requests to that would name the bucket twice. */
+export function endpointMistakes({ bucket, endpoint = '' }: Values): string[] {
+  const [, first = '', store = ''] = /^([^.]+)\.(.+)$/.exec(endpoint) ?? [];
+  const isOfBucket = first.toLowerCase() === bucket?.toLowerCase() && !/^s3$/i.test(first) && publicStore.test(store);
+  if (!isOfBucket && !/^s3[.-].*amazonaws\.com/i.test(store)) return [];
+  return [mistake(endpoint, `the host of the bucket ${first}, not that of its store; write ${store}`)];
 }
 
 /** Amazon refuses a request that is signed for another region than that of its endpoint. */
@@ -101,6 +122,12 @@ export function amazonRegion(endpoint = ''): string | undefined {
 
 function readMachines(text: string): readonly Machine[] {
   const items = readList(text);
+  const numbered = items.flatMap((item) => {
+    const [, machine] = /^\d+=(.*)$/.exec(item) ?? [];
+    const cause = `what precedes "=" is the SSH host, and init numbers the machines itself; write ${machine || 'the machine'} alone`;
+    return machine === undefined ? [] : [mistake(item, cause)];
+  });
+  if (numbered.length > 0) throw new SettingsError(numbered);
   const entries = items.map((item, index) => {
     const [, ssh, address] = /^(.*?)=(.*)$/.exec(item) ?? [];
     return [index + 1, ssh === undefined ? item : { ssh, address }] as const;

@@ -140,6 +140,8 @@ export async function runStacks(
       env: {
         ...projectEnvironment(projectDirectory),
         ...terraformEnvironment(program, false),
+        // the stack reads the settings again, and a destroy may have left this one out
+        ...(action === 'destroy' && { PGRAFT_PROTECT_DATA: String(settings.protectData) }),
         [hookErrorsVariable]: errors,
         CDKTF_OUTDIR: outdir,
       },

@@ -16,6 +16,7 @@ import { linkRemarks } from './network.js';
 import { preferenceRemarks, withPreferredPrimary } from './preferred-primary.js';
 import { procedureOf, type Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
+import { protectionRemarks } from './protection.js';
 import { removalOf } from './removal.js';
 import { declaredVoters, isForReports, reportReplicasSentence } from './report-replicas.js';
 import { factsOf, type Facts, type Finding, type Outcome, type ReviewInput } from './situation.js';
@@ -105,6 +106,7 @@ export function review(input: ReviewInput): Review {
       ...(stays === undefined
         ? []
         : [
+            ...protectionRemarks(input, facts),
             ...linkRemarks(input),
             ...preferenceRemarks(input, facts),
             ...standbyRemarks(input, facts),

@@ -48,6 +48,8 @@ export interface ReviewInput {
   readonly situation: Situation;
   /** As declared, in all states. @default - the cluster has no `hosts` */
   readonly machines?: readonly Machine[] | undefined;
+  /** It is declared with `hosts` and without backups. @default false */
+  readonly lacksBackups?: boolean;
   /** The declared servers that `preferredPrimary` names. @default - it is not set */
   readonly preferred?: readonly number[] | undefined;
   /** As declared. @default - it is not set */

@@ -15,6 +15,7 @@ import { commitsWait, failoverSafety, failoverSentence } from './failover.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
 import { problemOf, problemsOf, quorumOf } from './health.js';
 import { isMarkedLost } from './machine-advice.js';
+import { lacksBackups, noBackupsSentence } from './no-backups.js';
 import { remarksOf } from './remarks.js';
 import { durationText, followFactsOf, standbyOf } from './standby.js';
 import { healthSentence } from './verdict.js';
@@ -31,6 +32,7 @@ export function shortStatus(view: ClusterView, colours: Paint = plain): string {
     (problems.length === 0 ? paint.good : paint.bad)(verdict),
     ...problems.map((problem) => paint.bad(`- ${problem}`)),
     ...failoverWarning(view).map(paint.notable),
+    ...(lacksBackups(view) ? [paint.notable(noBackupsSentence(view.prefix))] : []),
   ];
   const blocks = [findings, serverTable(view, paint), omittedWarnings(view).map(paint.notable)];
   return blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');

@@ -79,7 +79,7 @@ export const afterDemotion =
 export const fenceMeaning = 'a fence keeps a cluster from accepting writes once another was promoted in its place';
 
 export const afterFence =
-  `to make this cluster a standby, save the commits that the promoted cluster lacks, deploy this cluster with standbyOf, and run ${commandName('follow')}. ` +
+  `to make this cluster a standby, save the commits that the promoted cluster lacks, deploy this cluster with standbyOf and protectData: false, and run ${commandName('follow')}. ` +
   `If the fence is a mistake, ${commandName('promote', '--unfence')} takes it back`;
 
 /** For a server whose PostgreSQL runs. On a busy machine, it or the entry point may just be too slow to answer. */

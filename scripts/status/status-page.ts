@@ -7,6 +7,7 @@ import { downSince, mayLeadUnseen, problemsOf, quorumOf, unescapedProblemsOf } f
 import { votesWhileStarting } from './starting-standby.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
 import { heartbeatLines } from './heartbeat.js';
+import { lacksBackups, noBackupsSentence } from './no-backups.js';
 import { imageAgeLines } from './image-ages.js';
 import { unaskedLeader } from './machine-advice.js';
 import { machineLines, machinesThatMayFail } from './machines.js';
@@ -67,6 +68,7 @@ export function statusPage(view: ClusterView, colours: Paint = plain): string {
     block('Machines', view.machines && machineLines(view, paint)),
     block('Storage', storageLines(view).map(terminalLine)),
     block('Backups', view.backups && backupLines(view, view.backups).map(terminalLine)),
+    block('Backups', lacksBackups(view) ? [paint.notable(noBackupsSentence(view.prefix))] : []),
     block('TLS', view.tls && tlsLines(view.tls)),
     block('Poolers', view.poolers && poolerLines(view.poolers).map(terminalLine)),
     block('Monitoring', exportersIn(view).map(exporterLine)),

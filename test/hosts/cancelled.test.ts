@@ -21,7 +21,13 @@ async function hostsGround(): Promise<Ground> {
   return {
     engines: rig.hosts.map(({ engine }) => engine),
     servers: await Promise.all(rig.hosts.map(async (host) => encrypted(await rig.forward(host, 5432)))),
-    props: (servers) => ({ hosts: hostsSetting(rig.hosts.slice(0, servers)), pooler: true }),
+    props: (servers) => ({
+      hosts: hostsSetting(rig.hosts.slice(0, servers)),
+      pooler: true,
+      backup: false,
+      // its life ends with a destroy
+      protectData: false,
+    }),
     enter: (command) => rig.asOperator([noEngine, ...command]),
     reach: async (port) => rig.network.forward({ host: '127.0.0.1', port }),
   };

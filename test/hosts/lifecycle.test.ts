@@ -88,6 +88,15 @@ describe('a deploy makes nothing, and names, at the full depth within 30 s,', ()
     const twice = rig.host(2);
     expect(await refusal([rig.host(1), twice, twice])).toMatch(naming(twice.address, '(twice|same|both|already)'));
   });
+
+  it('settings that do not mention backup', async () => {
+    operator.configure({ backup: undefined });
+    try {
+      expect(await refusal()).toMatch(naming('do not mention backup', 'PGRAFT_BACKUP=false'));
+    } finally {
+      operator.configure({});
+    }
+  });
 });
 
 describe('three empty hosts behind the firewall of the guide', () => {
@@ -105,7 +114,7 @@ describe('three empty hosts behind the firewall of the guide', () => {
     const { status, output, milliseconds } = await operator.npm('start');
     console.info(`three empty hosts to healthy: ${(milliseconds / 1_000).toFixed(1)} s`);
     expect(status, output).toBe(0);
-    expect(output).toContain('Cluster is healthy: 3 of 3');
+    expect(output).toMatch(/makes no backups[^]*Data protection: on[^]*Cluster is healthy: 3 of 3/);
     // four machines share the cores of this one, so on a shared runner the time is that of its neighbours
     if (depth === 'full') expect(milliseconds).toBeLessThan(180_000);
     for (const host of hosts) expect(await containersOn([host])).toHaveLength(1);
@@ -156,7 +165,14 @@ describe('three empty hosts behind the firewall of the guide', () => {
     await application.load.end();
   });
 
-  it('have nothing left after a destroy, not even a login', async () => {
+  it('refuse a destroy, and have nothing left after the way out that it names, not even a login', async () => {
+    const refused = await operator.npm('destroy', '--yes');
+    expect(refused.output).toContain('protectData is on, as it is by default with hosts');
+    expect(refused.status).toBe(1);
+    // the other way, a deploy, is that of upgrade.test.ts
+    const [, byHand = 'false'] = /by hand: (.*)/.exec(refused.output) ?? [];
+    expect(await operator.run(['bash', '-ec', byHand])).toMatchObject({ status: 0 });
+    operator.configure({ protectData: false });
     await operator.must('destroy', '--yes');
     expect(await objectsOn(hosts)).toEqual([]);
     // that of Terraform's provider stays for half a minute

@@ -69,7 +69,7 @@ beforeAll(async () => {
   await closePorts(rig.hosts, { 5432: ports.postgresPort, 7001: ports.raftPort, 8008: ports.healthPort });
   // in place of a build there, which needs the internet
   await rig.host(1).load(ensureImage(), ensureCompanionImage('pooler'), ensureCompanionImage('exporter'));
-  const services = { backup: await openStore(rig), pooler: true, exporter: { port: exporterPort }, protectData: true };
+  const services = { backup: await openStore(rig), pooler: true, exporter: { port: exporterPort } };
   settings = { ...ports, ...services, hosts: hostsSetting(members) };
   const withoutDocker = { env: { ...storeKeys, DOCKER_HOST: `unix://${join(rig.directory, 'no-engine')}` } };
   operator = await Operator.open(rig, settings, withoutDocker);
@@ -90,8 +90,7 @@ afterAll(async () => {
 describe('on three machines, from a computer without Docker', () => {
   it('the cluster is healthy and protected, and a plan finds nothing to do', async () => {
     await expectHealthy();
-    // only the remark on backups without recipients follows the verdict
-    expect(await operator.must('status')).toMatch(/Data protection: on[^]*Cluster is healthy.*\n.*no durable copy.*$/);
+    expect(await operator.must('status')).toMatch(/Data protection: on[^]*Cluster is healthy.*$/);
     expect(await operator.must('plan')).toContain('**No change**');
   });
 
@@ -134,10 +133,9 @@ describe('on three machines, from a computer without Docker', () => {
 
   it('a restore makes a second cluster on the same machines, whose destroy leaves the first', async () => {
     const [copy, before] = [`${operator.prefix}-copy`, await containersOn(members)];
-    const env = { PGRAFT_PROTECT_DATA: 'false' };
     const onCopy = async (...args: string[]) =>
-      operator.run(['node', 'scripts/run.mjs', ...args], { env: { ...env, PGRAFT_PREFIX: copy } });
-    const made = await operator.run(['node', 'scripts/run.mjs', 'restore', '--to', 'latest', '--as', copy], { env });
+      operator.run(['node', 'scripts/run.mjs', ...args], { env: { PGRAFT_PREFIX: copy } });
+    const made = await operator.npm('restore', '--to', 'latest', '--as', copy);
     expect(made.status, made.output).toBe(0);
     const restored = await onCopy('psql', '--', '-At', '-d', 'app', '-c', 'select count(*) > 0 from writes');
     expect(restored).toMatchObject({ status: 0, stdout: 't\n' });

@@ -18,6 +18,9 @@ export const commandDeadline = 10 * 60_000;
 /** The usual ports, which every test host has free. */
 const usualPorts = { postgresPort: 5432, raftPort: 7001 };
 
+/** A new cluster on machines must say whether it has backups. `backup: undefined` in a context takes this answer back. */
+const usual = { ...usualPorts, backup: false };
+
 export class Operator {
   private constructor(
     private readonly rig: Rig,
@@ -27,7 +30,7 @@ export class Operator {
 
   /** All operators of one test file have the same prefix. */
   static async open(rig: Rig, context: Context = {}, options: OperatorOptions = {}): Promise<Operator> {
-    return new Operator(rig, await ClusterProject.open({ ...usualPorts, ...context }), options);
+    return new Operator(rig, await ClusterProject.open({ ...usual, ...context }), options);
   }
 
   get prefix(): string {
@@ -40,7 +43,7 @@ export class Operator {
   }
 
   configure(context: Context): void {
-    this.project.configure({ ...usualPorts, ...context });
+    this.project.configure({ ...usual, ...context });
   }
 
   async run(command: readonly string[], options: RunOptions = {}): Promise<Ended> {

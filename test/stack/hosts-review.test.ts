@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { PgraftCluster, type PgraftClusterProps } from '../../index.js';
 import type { ClusterView } from '../../scripts/access/view.js';
+import { reviewsOf } from '../../scripts/operations/checks/plan-review.js';
 import { changesOf } from '../../scripts/plan/changes.js';
 import { clustersIn, otherChangesIn } from '../../scripts/plan/clusters.js';
 import { reviewText } from '../../scripts/plan/markdown.js';
@@ -37,6 +38,19 @@ describe('the review of a cluster with hosts', () => {
     expect(reviewText(result)).toContain(
       '**Machines**: 1 (192.0.2.1), 2 (192.0.2.2) and 3 (192.0.2.3). Any 1 machine may fail',
     );
+  });
+
+  it('says that it has no backups, also from the state alone and when nothing changes', async () => {
+    const remarksWith = async (always: PgraftClusterProps) =>
+      (await reviewsOf(planned(three, {}, always), { stateOnly: true })).reviews[0]?.remarks;
+    expect(await remarksWith({ backup: false })).toEqual([expect.stringContaining('makes no backups')]);
+    expect(await remarksWith({ backup: { s3: { bucket: 'shop', endpoint: 's3.example.com' } } })).toEqual([]);
+  });
+
+  it('explains a protection that comes with no edit, as after an upgrade', () => {
+    const result = reviewed(three, viewOn(three), { protectData: undefined }, { protectData: false });
+    expect(result).toMatchObject({ level: 'safe', remarks: [expect.stringContaining('protectData is on by default')] });
+    expect(result.verdict).toContain('turns protectData on');
   });
 
   it('finds a new machine Safe, and builds no image for it', () => {

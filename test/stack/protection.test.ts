@@ -48,6 +48,14 @@ describe('the hooks of protectData', () => {
     expect(() => hooksOf(context)).toThrow(cause);
   });
 
+  it('protect a cluster with hosts by default, whose backup: false reaches the hooks and changes no resource', () => {
+    const hosts = { 1: 'root@192.0.2.1' };
+    const [silent, declined] = [synthesize({ hosts }), synthesize({ hosts, backup: false })];
+    expect(resources(silent, 'terraform_data')['protect']).toMatchObject({ input: { protected: 'yes' } });
+    expect(declined.text).toContain('declinesBackup');
+    expect(declined.text.replaceAll('\\"declinesBackup\\":true,', '')).toBe(silent.text);
+  });
+
   it('replace no server when it is toggled', () => {
     const containers = (protectData: boolean) => resources(synthesize({ protectData }), 'docker_container');
     expect(containers(true)).toEqual(containers(false));

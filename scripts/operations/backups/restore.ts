@@ -4,7 +4,7 @@ import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageSettings, imageTag } from '../../../cluster/image-tag.js';
 import { isPackagePath } from '../../../cluster/package-names.js';
-import { loadSettings } from '../../../cluster/settings/load.js';
+import { isGiven, loadSettings } from '../../../cluster/settings/load.js';
 import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
 import { anySubnet } from '../../../cluster/settings/subnet.js';
 import {
@@ -130,6 +130,9 @@ export async function prepareRestore(
   const { imageRepository } = settings;
   const repository = imageRepository !== undefined && imageRepository !== load().imageRepository && { imageRepository };
   rememberSettings(as, { ...inherited, ...ports.settings, ...subnet, ...tls, ...repository });
+  // a copy is made to be destroyed, so it does not get the protection that hosts brings
+  if (settings.hosts !== undefined && !isGiven(projectDirectory, 'protectData'))
+    rememberSettings(as, { protectData: false });
   changeRecord(as, { unfinished: true, restore: undefined, hosts: settings.hosts });
   try {
     const wanted = load();

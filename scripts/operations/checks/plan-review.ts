@@ -238,6 +238,7 @@ async function gather(
     situation,
     held,
     machines: checked.cluster?.machines,
+    lacksBackups: checked.cluster?.machines !== undefined && checked.cluster.backup === undefined,
     preferred: checked.cluster?.preferredPrimary === undefined ? undefined : preferredIds(checked.cluster),
     standbyOf: checked.cluster?.standbyOf,
     retention: checked.cluster && sourceRetention(checked.cluster),

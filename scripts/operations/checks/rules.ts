@@ -18,6 +18,7 @@ import { findForeignFiles } from '../machines/package-files.js';
 import { checkMachines } from '../machines/preflight.js';
 import { siteRefusal } from '../sites/rules.js';
 import { tryTls } from '../tls/users-certificate.js';
+import { checkBackupChoice, lacksBackupChoice } from './backup-check.js';
 import { checkData, checkPostgresVersion, checkUpgrade } from './data-checks.js';
 import { markedRefusals } from './expect-machines.js';
 import { checkRestore, checkSource } from './first-data-checks.js';
@@ -74,6 +75,13 @@ const table = [
         return { unchecked: ['Whether the servers have the URL of the heartbeat: no majority of them answers.'] };
       return { refusals: [compared.refusal ?? []].flat() };
     },
+  },
+  {
+    name: 'backup choice',
+    about: 'the setting backup',
+    concerns: lacksBackupChoice,
+    needs: ['machines', 'servers'],
+    check: checkBackupChoice,
   },
   {
     name: 'postgres version',

@@ -43,7 +43,9 @@ async function prepareDeploy(given: ClusterSettings, docker: Docker): Promise<Cl
   return settings;
 }
 
-async function prepareDestroy(given: ClusterSettings, docker: Docker): Promise<ClusterSettings> {
+async function prepareDestroy(declared: ClusterSettings, docker: Docker): Promise<ClusterSettings> {
+  const { settingsForDestroy } = await import('./destroy-settings.js');
+  const given = settingsForDestroy(declared);
   const { prefix } = given;
   const { expectOwnStates, hasTeardown } = await import('../../state/terraform-state.js');
   await expectOwnStates(prefix);

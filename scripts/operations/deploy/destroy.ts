@@ -18,6 +18,7 @@ import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { openDocker, type Docker } from '../../access/docker.js';
 import { admit, withLocks } from '../entry/enter.js';
 import { refuseOwnStack } from '../checks/stack-kind.js';
+import { settingsForDestroy } from './destroy-settings.js';
 import { catchUpForDestroy } from '../adoption/catch-up.js';
 import { noteIn, progressIn } from './deploy-lines.js';
 import { expectAnswering } from '../checks/expect-machines.js';
@@ -36,9 +37,10 @@ export interface DestroyOptions {
  * @throws UserError when the cluster is protected, or any object is left; InterruptedError
  */
 export async function destroyCluster(
-  settings: ClusterSettings,
+  declared: ClusterSettings,
   { confirmed, progress }: DestroyOptions,
 ): Promise<readonly RemovedObject[] | undefined> {
+  const settings = settingsForDestroy(declared);
   const program = await findTerraform($);
   const docker = openDocker();
   await expectAnswering(settings.prefix, docker);

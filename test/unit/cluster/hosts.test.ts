@@ -32,6 +32,27 @@ describe('the setting hosts', () => {
     expect(checkSettings(settings, 'code')).toEqual(settings);
   });
 
+  it('turns protectData on, unless a source says otherwise', () => {
+    expect(checkSettings({ hosts }, 'code').protectData).toBe(true);
+    expect(parseSettings({ recordedHosts: () => ({ 1: hosts[1] }) }).protectData).toBe(true);
+    expect(checkSettings({ hosts, protectData: false }, 'code').protectData).toBe(false);
+    expect(parseSettings({ context: { hosts }, remembered: () => ({ protectData: false }) }).protectData).toBe(false);
+    expect(checkSettings({}, 'code').protectData).toBe(false);
+  });
+
+  it('tells backup: false from no answer, in every source and in its own result', () => {
+    const declined = [
+      checkSettings({ hosts, backup: false }, 'code'),
+      parseSettings({ context: { hosts, backup: false } }),
+      parseSettings({ context: { hosts }, environment: { PGRAFT_BACKUP: 'false' } }),
+    ];
+    for (const settings of declined) {
+      expect(settings).toMatchObject({ backup: undefined, declinesBackup: true });
+      expect(checkSettings(settings, 'code')).toEqual(settings);
+    }
+    expect(parseSettings({ context: { hosts }, environment: { PGRAFT_BACKUP: '' } }).declinesBackup).toBeUndefined();
+  });
+
   it('lets the replacement of a lost machine have its address', () => {
     const replaced = { ...hosts, 3: { ssh: hosts[3], state: 'lost' }, 4: hosts[3] };
     expect(checkSettings({ hosts: replaced }, 'code').nodes).toBe(3);

@@ -28,7 +28,7 @@ const privateKey = await generateIdentity();
 const publicKey = await identityToRecipient(privateKey);
 
 const local = { name: 'shop-db' };
-const production = { name: 'shop', hosts: 'root@10.0.0.1,root@10.0.0.2,root@10.0.0.3' };
+const production = { name: 'shop', hosts: 'root@10.0.0.1,root@10.0.0.2,root@10.0.0.3', bucket: 'none' };
 const withBucket = { ...production, bucket: 'shop', endpoint: 's3.example.com' };
 const everything = { ...withBucket, firewall: '10.0.1.0/24', backend: 'https://state.example.com/', ci: 'github' };
 
@@ -98,6 +98,7 @@ describe('what init writes', () => {
   it("has the machines' addresses in the firewall, and their SSH targets in the app", async () => {
     await init({
       name: 'shop',
+      bucket: 'none',
       hosts: 'deploy@db1:2222=10.1.0.1, 10.1.0.2',
       firewall: '10.2.0.0/16 10.2.3.0/24 10.3.0.7',
     });
@@ -109,6 +110,16 @@ describe('what init writes', () => {
   it.each(['backend', 'docker'])('gives the cluster %s an id that no other construct has', async (name) => {
     await init({ name });
     expect(read('main.ts')).toContain(`new PgraftCluster(stack, '${name}-cluster', {\n  prefix: '${name}',\n`);
+  });
+
+  it('says backup: false for machines whose user wants no backups', async () => {
+    await init(production);
+    expect(read('main.ts')).toContain('\n  backup: false,\n');
+  });
+
+  it.each(['shop.example.com', 's3.dualstack.eu-west-1.amazonaws.com'])('has the store %s', async (endpoint) => {
+    await init({ ...withBucket, endpoint });
+    expect(read('main.ts')).toContain(`endpoint: '${endpoint}'`);
   });
 
   it("has the region of Amazon's endpoint", async () => {
@@ -279,6 +290,12 @@ describe('a wrong value', () => {
     ],
     [{ ...local, hosts: 'a@10.0.0.1,b@10.0.0.1' }, '--hosts "b@10.0.0.1": 10.0.0.1 is given twice'],
     [{ ...local, hosts: "10.0.0.1';" }, 'not [user@]host[:port]'],
+    [{ ...production, hosts: '1=10.0.0.1 2=10.0.0.2' }, 'init numbers the machines itself; write 10.0.0.2 alone'],
+    [{ ...local, hosts: production.hosts }, 'or write --bucket none if the data needs no backups'],
+    [{ ...production, endpoint: 's3.example.com' }, '--endpoint needs --bucket'],
+    [{ ...withBucket, endpoint: 'https://shop.s3.eu-west-1.amazonaws.com' }, 'write s3.eu-west-1.amazonaws.com'],
+    [{ ...withBucket, endpoint: 'other.s3.amazonaws.com' }, 'the host of the bucket other, not that of its store'],
+    [{ ...withBucket, endpoint: 'shop.fra1.digitaloceanspaces.com' }, 'write fra1.digitaloceanspaces.com'],
     [{ ...withBucket, bucket: 'a.b' }, '--bucket "a.b": has a dot'],
     [{ ...withBucket, bucket: 's3://shop' }, "write the bucket's name alone"],
     [{ ...withBucket, endpoint: 'http://s3' }, 'backups need TLS'],
@@ -322,8 +339,17 @@ describe('on a terminal', () => {
   });
 
   it('it does not ask for what a flag has given', async () => {
-    await answer({ hosts: production.hosts, firewall: '10.0.1.0/24' }, 'shop', '');
+    await answer({ hosts: production.hosts, firewall: '10.0.1.0/24' }, 'shop', 'none');
     expect(read('firewall/pgraft.nft')).toContain('10.0.0.3');
+  });
+
+  it('an empty answer leaves out the backups only on this computer', async () => {
+    const asked = await answer({}, 'shop', production.hosts, '', 'shop', 'shop.s3.example.com', 's3.example.com', '');
+    expect(asked[3]).toMatch(/^"": empty.*\n.*answer none/);
+    expect(asked[5]).toContain('the host of the bucket shop');
+    rmSync(join(directory, 'main.ts'));
+    await answer({}, 'shop', '', '');
+    expect(read('main.ts')).not.toContain('backup');
   });
 
   it('it asks nothing if the name is given', async () => {
@@ -353,7 +379,9 @@ describe('the next steps', () => {
   });
 
   it('name what a cluster on machines lacks', async () => {
-    expect(await init({ name: 'shop', hosts: '10.0.0.1' })).toMatch(/fewer than three[^]*no backups[^]*add --firewall/);
+    expect(await init({ ...production, hosts: '10.0.0.1' })).toMatch(
+      /fewer than three[^]*no backups[^]*add --firewall/,
+    );
   });
 
   it('name the key, and a tarball that CI would not find', async () => {

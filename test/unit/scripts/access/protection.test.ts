@@ -43,6 +43,10 @@ describe('a destroy', () => {
     await expect(destroy(true, [holder])).rejects.toThrow('set it to false, deploy that, then destroy again');
   });
 
+  it('names the way out for a cluster that can no longer be deployed', async () => {
+    await expect(destroy(true, [holder])).rejects.toThrow(/by hand: docker rm --force .*pgraft.protects=shop/);
+  });
+
   it('is refused until a deploy has turned it off', async () => {
     await expect(destroy(false, [holder])).rejects.toThrow('until a deploy has turned protectData off');
   });

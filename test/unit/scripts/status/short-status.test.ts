@@ -167,6 +167,28 @@ describe('the short status in other modes', () => {
     expect(rows(view)).toEqual(Array(3).fill(`${role} | waiting | -`));
   });
 
+  it('says that a cluster on machines has no backups, only if its primary has told so', () => {
+    const without = { ...viewOn(three), isBackupIdle: false };
+    expect(shortStatus(without)).toMatch(/^Cluster \S+ is healthy.*\nCluster \S+ makes no backups/);
+    const others: ClusterView[] = [
+      viewOn(three),
+      { ...without, unchecked: [{ detail: 'backups', id: 1, problem: 'timeout' }] },
+      {
+        ...without,
+        backups: {
+          made: [],
+          underWay: undefined,
+          gaps: [],
+          archivedAt: undefined,
+          failure: undefined,
+          schedule: 'never',
+        },
+      },
+      { ...healthyView(3), isBackupIdle: false },
+    ];
+    for (const view of others) expect(shortStatus(view)).not.toContain('makes no backups');
+  });
+
   it('names the upgrade during its pause', () => {
     const view = withoutPostgres({ phase: 'starting', message: 'is being upgraded to PostgreSQL 18' });
     expect(verdict(view)).toContain('not healthy');
