@@ -145,6 +145,11 @@ export function encodeCatalog(declared: Catalog): string {
   return inertJson(declared);
 }
 
+/** The triggers that the declaration gives the hook Catalog. `partitions` has it run once in a cluster of 0.4.0. */
+export function catalogTriggers(declared: Catalog): { readonly declared: string; readonly partitions?: string } {
+  return { declared: encodeCatalog(declared), ...(readDatabases(declared).length > 0 && { partitions: 'closed' }) };
+}
+
 /** @throws Error when `text` is not from encodeCatalog() */
 export function decodeCatalog(text: string): Catalog {
   return catalogSchema.parse(JSON.parse(text));

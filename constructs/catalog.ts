@@ -1,7 +1,7 @@
 /** The hook `Catalog`, which makes the roles and databases as declared. No server depends on it. */
 import type { TerraformResource } from 'cdktf';
 import type { Construct } from 'constructs';
-import { encodeCatalog, type Catalog } from '../cluster/catalog.js';
+import { catalogTriggers, type Catalog } from '../cluster/catalog.js';
 import { declareHook, passingDeclared, type HookContext } from './hook.js';
 
 export function declareCatalog(
@@ -14,7 +14,7 @@ export function declareCatalog(
     context,
     input: { hook: 'catalog', prefix: context.cluster.prefix },
     // Join runs again when a backup is restored, which may be older than the declaration
-    triggers: { declared: encodeCatalog(declared), join: join.getStringAttribute('id') },
+    triggers: { ...catalogTriggers(declared), join: join.getStringAttribute('id') },
     dependsOn: [join],
     environment: passingDeclared,
   });

@@ -5,6 +5,7 @@ import { escapeLiteral as literal } from '../access/sql.js';
 import { membershipsAfter, type Change } from './changes.js';
 import type { Existing } from './existing.js';
 import type { Client } from './open-sessions.js';
+import type { Wanted } from './removed-roles.js';
 import type { Query } from './session.js';
 
 /** What the catalog no longer tells once the change is committed. */
@@ -65,10 +66,11 @@ export function groupsBy(
 /** The databases that a role may not connect to. Those of `app` are only declared ones. */
 export type Closed = ReadonlyMap<string, readonly string[]>;
 
-/** Whether `client` could not log in now, or a task ends it. Only a task ends a role that is not declared. */
-export function mustEnd(client: Client, declared: Catalog, closed: Closed, tasks: readonly Task[]): boolean {
+/** Whether `client` could not log in now, or a task ends it. Only a task ends a role that was not declared. */
+export function mustEnd(client: Client, declared: Wanted, closed: Closed, tasks: readonly Task[]): boolean {
   const { role: name, database, isReplication, isPooled = false } = client;
   if (database !== null && closed.get(name)?.includes(database) === true) return true;
+  if (declared.removed?.includes(name) === true) return true;
   const role = declared.roles.find((one) => one.name === name);
   if (role && (!role.login || (isReplication ? !role.replication : role.connectionLimit === 0))) return true;
   return tasks.some(

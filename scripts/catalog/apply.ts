@@ -1,5 +1,5 @@
 /** Makes the roles and databases as declared. Every step begins with what exists, so an interrupted run can be repeated. */
-import { shownName, type Catalog } from '../../cluster/catalog.js';
+import { readDatabases, shownName, type Catalog } from '../../cluster/catalog.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { terminalLine } from '../lib/terminal-text.js';
@@ -10,8 +10,9 @@ import { describeChange, describeRegrant, keepingATable } from './describe.js';
 import { readExisting, type Existing } from './existing.js';
 import { describeJobs, lockedRoles, readJobs } from './jobs.js';
 import { newPassword } from './passwords.js';
+import { isLockOut, type Wanted } from './removed-roles.js';
 import { awaitPrimary, inEachDatabase, superuserPassword, type Query } from './session.js';
-import { regrantsFuture } from './sharing.js';
+import { closingChanges, regrantsFuture } from './sharing.js';
 import { databaseSteps, roleSql } from './statements.js';
 import { recordTasksSql, tasksOf, type Task } from './aftermath.js';
 import { followUp, readPlaces } from './follow-up.js';
@@ -22,7 +23,7 @@ const deadline = 600_000;
 const mostRounds = 3;
 
 /** @throws UserError when no server accepts writes, or a change fails */
-export async function applyCatalog(declared: Catalog, live: Live, report: Report, isProtected = true): Promise<void> {
+export async function applyCatalog(declared: Wanted, live: Live, report: Report, isProtected = true): Promise<void> {
   await report.step('the roles and databases are as declared', async () => {
     // first, because a login replaces an outdated password
     const query = await awaitPrimary(live);
@@ -44,7 +45,7 @@ export interface ReconcileTools {
 }
 
 /** Returns only after it has read that nothing is left to change. @throws UserError */
-export async function reconcile(declared: Catalog, tools: ReconcileTools): Promise<void> {
+export async function reconcile(declared: Wanted, tools: ReconcileTools): Promise<void> {
   for (let round = 0; ; round++) {
     const existing = await explained('the roles and databases cannot be read', readExisting(declared, tools.query));
     const obstacles = obstaclesOf(declared, existing, tools.isProtected);
@@ -64,6 +65,13 @@ export async function reconcile(declared: Catalog, tools: ReconcileTools): Promi
   }
 }
 
+/** Only the part that keeps readers and writers off partitions, for when that cannot wait for the rest. @throws UserError */
+export async function closePartitions(declared: Catalog, tools: ReconcileTools): Promise<void> {
+  if (readDatabases(declared).length === 0) return;
+  const existing = await explained('the roles and databases cannot be read', readExisting(declared, tools.query));
+  await applyChanges(closingChanges(declared, existing), [], declared, tools);
+}
+
 async function warningsOf(
   changes: readonly Change[],
   declared: Catalog,
@@ -77,7 +85,8 @@ async function warningsOf(
     return describeRegrant(change) ?? (regrantsFuture(change, existing) ? describeChange(change) : undefined) ?? [];
   });
   return [
-    ...describeJobs(locked, jobs),
+    ...describeJobs(lockedRoles(changes.filter((change) => !isLockOut(change))), jobs),
+    ...describeJobs(lockedRoles(changes.filter(isLockOut)), jobs, 'the removal from the code'),
     ...idleCreateDatabase(declared, existing, changes).flatMap(({ words, isNew }) => (isNew ? words : [])),
     ...regrants.map((words) => `the declaration ${words}`),
     ...(regrants.length === 0 ? [] : [`to ${keepingATable}`]),
@@ -103,8 +112,9 @@ async function applyChanges(
       }
     });
   const ofDatabases = changes.filter((change) => 'database' in change);
+  const takesRights = ({ kind }: DatabaseChange) => kind === 'unshare' || kind === 'close-partitions';
   // before a group gets a new member, who must not have those rights for a moment
-  await inDatabases(ofDatabases.filter(({ kind }) => kind === 'unshare'));
+  await inDatabases(ofDatabases.filter(takesRights));
   const ofRoles = changes.filter((change) => 'role' in change);
   if (ofRoles.length + tasks.length > 0) {
     const newVerifier = (role: string) =>
@@ -113,7 +123,7 @@ async function applyChanges(
     await explained('the roles cannot be changed', query(statements.join(';\n'), { deadline, hasVerifier: true }));
     ofRoles.forEach(tell);
   }
-  await inDatabases(ofDatabases.filter(({ kind }) => kind !== 'unshare'));
+  await inDatabases(ofDatabases.filter((change) => !takesRights(change)));
 }
 
 async function explained<T>(what: string, work: Promise<T>): Promise<T> {

@@ -17,8 +17,16 @@ import { databasesToDrop, dropObstacles } from './drops.js';
 import { isAdopted, type Attributes, type Existing, type ExistingRole, type Membership } from './existing.js';
 import { extensionChanges, extensionObstacles, type ExtensionChange } from './extension-changes.js';
 import { localeObstacles } from './locales.js';
+import { lockOuts, type Wanted } from './removed-roles.js';
 import { isSameValue } from './setting-values.js';
-import { directGroups, sharingChanges, sharingGroups, unsharingChanges, type SharingChange } from './sharing.js';
+import {
+  closingChanges,
+  directGroups,
+  sharingChanges,
+  sharingGroups,
+  unsharingChanges,
+  type SharingChange,
+} from './sharing.js';
 
 /** The database that `group` is about, if it is one of the cluster's: it gives one of these rights there. */
 export interface GroupRight {
@@ -46,6 +54,8 @@ export type RoleChange =
       readonly role: string;
       readonly from: Partial<Attributes>;
       readonly to: Partial<Attributes>;
+      /** It loses its login because it is no longer declared. */
+      readonly isRemoved?: true;
     }
   /** The role exists, and has no password. */
   | { readonly kind: 'set-password'; readonly role: string }
@@ -87,13 +97,15 @@ export type DatabaseChange =
 export type Change = RoleChange | DatabaseChange;
 
 /** In the order in which they are applied; empty if all is as declared. */
-export function changesOf(declared: Catalog, existing: Existing): Change[] {
+export function changesOf(declared: Wanted, existing: Existing): Change[] {
   const needsConnect = declared.databases.length > 0 || declared.roles.some(({ replication }) => replication);
   const groups = [...(needsConnect ? [connectGroup] : []), ...sharingGroups(declared)];
   const rights = groupRights(declared, existing);
   const memberships = declared.roles.flatMap((role) => membershipChanges(role, existing.roles.get(role.name), rights));
   return [
     ...unsharingChanges(declared, existing),
+    ...closingChanges(declared, existing),
+    ...lockOuts(declared, existing),
     ...groups.filter((role) => !existing.roles.has(role)).map((role) => ({ kind: 'create-group', role }) as const),
     ...declared.roles.flatMap((role) => attributeChanges(role, existing.roles.get(role.name))),
     // revocations first: two roles may swap their membership
@@ -286,7 +298,7 @@ function settingChanges({ name: role, settings }: DeclaredRole, existing: Existi
   ];
 }
 
-function databaseChanges(wanted: DeclaredDatabase, declared: Catalog, existing: Existing): DatabaseChange[] {
+function databaseChanges(wanted: DeclaredDatabase, declared: Wanted, existing: Existing): DatabaseChange[] {
   const { name: database, owner, locale } = wanted;
   const present = existing.databases.get(database);
   const ofExtensions = extensionChanges(wanted, existing);
@@ -305,8 +317,8 @@ function databaseChanges(wanted: DeclaredDatabase, declared: Catalog, existing: 
   ];
 }
 
-function undeclaredLogins(declared: Catalog, { roles }: Existing): string[] {
-  const names = new Set(declared.roles.map(({ name }) => name));
+function undeclaredLogins(declared: Wanted, { roles }: Existing): string[] {
+  const names = new Set([...declared.roles.map(({ name }) => name), ...(declared.removed ?? [])]);
   return [...roles.values()]
     .filter(({ name, login, superuser }) => login && !superuser && !names.has(name) && !isClusterRole(name))
     .map(({ name }) => name);

@@ -2,6 +2,7 @@
 import { connectGroup, shownName } from '../../cluster/catalog.js';
 import { someOf } from '../preflight/findings.js';
 import type { Change } from './changes.js';
+import type { Lacking } from './existing.js';
 import { mostNames } from './found-names.js';
 import { attributeWords } from './statements.js';
 
@@ -14,6 +15,7 @@ export function describeChange(change: Change): string | undefined {
     case 'create-role':
       return `creates role ${subject}`;
     case 'alter-role':
+      if (change.isRemoved) return `locks out role ${subject}`;
       return `changes role ${subject} to ${attributeWords(change.to)}`;
     case 'set-password':
       return `gives role ${subject} a password`;
@@ -66,9 +68,28 @@ export function describeChange(change: Change): string | undefined {
       return `lets the writers of ${subject} write all its tables, future ones too`;
     case 'unshare':
       return `takes the rights in ${subject} from ${shownName(change.group)}, the group of another database`;
+    case 'close-partitions':
+      return describeClosing(change);
     case 'share-tables':
       return `lets the readers of ${subject} read all its tables, future ones too`;
   }
+}
+
+/** Undefined if only the event trigger is missing, since nobody loses a right then. */
+function describeClosing({ database, open, readers, writers }: Change & { kind: 'close-partitions' }) {
+  if (open.number === 0) return undefined;
+  const losing = (rights: string, roles: readonly string[]) =>
+    roles.length === 0 ? [] : `${rights} from ${someOf(roles.map(shownName), mostNames)}`;
+  const losses = [losing('SELECT', readers), losing('INSERT, UPDATE and DELETE', writers)].flat();
+  const taken = losses.length === 0 ? 'the rights of readOnly and readWrite' : losses.join(', and ');
+  return `closes the partitions of tables with row security in ${shownName(database)} (${namesOf(open)}), where it takes ${taken}`;
+}
+
+function namesOf({ first, number }: Lacking): string {
+  const names = first.map(({ schema, relation }) =>
+    relation === null ? `schema ${shownName(schema)}` : `${shownName(schema)}.${shownName(relation)}`,
+  );
+  return someOf(names, mostNames, number);
 }
 
 /** Follows "to". A REVOKE from a group does not last, and no field leaves a table out. */
@@ -79,10 +100,6 @@ export const keepingATable =
 export function describeRegrant(change: Change): string | undefined {
   if ((change.kind !== 'share-tables' && change.kind !== 'share-rows') || change.regranted === undefined)
     return undefined;
-  const { first, number } = change.regranted;
-  const names = first.map(({ schema, relation }) =>
-    relation === null ? `schema ${shownName(schema)}` : `${shownName(schema)}.${shownName(relation)}`,
-  );
   const [who, verb] = change.kind === 'share-tables' ? ['readers', 'read'] : ['writers', 'write'];
-  return `lets the ${who} of ${shownName(change.database)} ${verb} ${someOf(names, mostNames, number)}`;
+  return `lets the ${who} of ${shownName(change.database)} ${verb} ${namesOf(change.regranted)}`;
 }

@@ -73,6 +73,10 @@ export interface Contents {
   readonly unwritable: Lacking;
   /** The roles whose future tables and sequences its write group can write. */
   readonly coveredForWrites: readonly string[];
+  /** The partitions of tables with row security on which its groups have rights. @default - there are none */
+  readonly openPartitions?: Lacking;
+  /** The event trigger that closes new partitions is missing, disabled or outdated. @default false */
+  readonly lacksPartitionTrigger?: boolean;
   /** The functions with SECURITY DEFINER that only their schema keeps from PUBLIC. */
   readonly privateDefiners: readonly string[];
 }

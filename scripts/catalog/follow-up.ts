@@ -1,5 +1,5 @@
 /** Carries what the catalog says now into the open sessions of every server, and into the pools. */
-import { shownName, type Catalog } from '../../cluster/catalog.js';
+import { shownName } from '../../cluster/catalog.js';
 import type { Live } from '../access/open.js';
 import { messageOf } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
@@ -8,6 +8,7 @@ import { describeSessions, endSessions, readServers, readSessions } from './open
 import type { Client, Ending, Server } from './open-sessions.js';
 import { clientSettings, endPoolClients, readPoolClients, readPoolers, renewPools } from './pools.js';
 import type { PoolOutcome, Poolers } from './pools.js';
+import type { Wanted } from './removed-roles.js';
 import type { Query } from './session.js';
 
 /** Everything that clients are connected to. */
@@ -40,7 +41,7 @@ export async function endEverywhere(
 }
 
 /** Call it once the roles and databases are as declared. @throws Error when a server or a pooler may not have followed a change */
-export async function followUp(declared: Catalog, places: Places, report: Pick<Report, 'note'>): Promise<void> {
+export async function followUp(declared: Wanted, places: Places, report: Pick<Report, 'note'>): Promise<void> {
   const [tasks, closed] = await Promise.all([readTasks(places.primary), readClosed(declared, places.primary)]);
   const { ended, problems } = await endEverywhere(places, {
     choose: (client: Client) => mustEnd(client, declared, closed, tasks),

@@ -113,17 +113,18 @@ async function readScheduler(
 const longestProblem = 120;
 
 /** What locking `roles` stops, and what is not known of that. @param jobs undefined if no server was asked */
-export function describeJobs(roles: readonly string[], jobs: Jobs | undefined): string[] {
+export function describeJobs(roles: readonly string[], jobs: Jobs | undefined, cause = 'login: false'): string[] {
   const named = <T>(all: readonly T[], nameOf: (one: T) => string) => someOf(all.map(nameOf), mostNames);
   if (roles.length === 0) return [];
-  const unknown = `login: false stops any job or background worker of ${named(roles, shownName)}, and those`;
+  const unknown = `${cause} stops any job or background worker of ${named(roles, shownName)}, and those`;
   if (jobs === undefined) return [`${unknown} were not read`];
-  const { found, unread } = jobs;
+  const { unread } = jobs;
+  const found = jobs.found.filter(({ role }) => roles.includes(role));
   const stopped = named(found, ({ role, words }) => `${words} (as ${shownName(role)})`);
   const places = named(unread, ({ database }) => shownName(database));
   const way = `${commandName('rotate-password')} changes a password and stops no job`;
   return [
-    ...(found.length === 0 ? [] : [`login: false stops ${stopped}; ${way}`]),
+    ...(found.length === 0 ? [] : [`${cause} stops ${stopped}; ${way}`]),
     ...unread
       .slice(0, 1)
       .map(({ problem }) => `${unknown} in ${places} cannot be read: ${shownName(problem.slice(0, longestProblem))}`),

@@ -99,7 +99,7 @@ export function expectLogin(role: string, logins: ReadonlyMap<string, Login>): L
   if (login === undefined) throw new UserError(`there is no role ${shownName(role)}; declare it in roles, and deploy`);
   if (!login.mayLogIn)
     throw new UserError(
-      `role ${shownName(role)} may not log in, and a role that is deployed with login: false has no password; choose one of its members, or deploy the role with login: true, which gives it a new password`,
+      `role ${shownName(role)} may not log in, as is the case with login: false and after a role is removed from the code; choose one of its members, or declare the role with login: true, and deploy`,
     );
   return login;
 }

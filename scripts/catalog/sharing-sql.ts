@@ -2,6 +2,13 @@
 import { readGroup, writeGroup } from '../../cluster/catalog.js';
 import { escapeIdentifier as quoted, escapeLiteral as literal } from '../access/sql.js';
 import { mostNames } from './found-names.js';
+import {
+  closedPartitionsSql,
+  closePartitionsSql,
+  hasPartitionTriggerSql,
+  openPartitionsSql,
+  partitionTriggerSql,
+} from './partitions-sql.js';
 import type { SharingChange } from './sharing.js';
 import type { Step } from './statements.js';
 
@@ -16,7 +23,8 @@ function readObjectsSql(reader: string): string {
     union all
     select 'select', format('table %I.%I', nspname, relname), relowner,
            nspname, relname, c.oid, has_table_privilege(${reader}, c.oid, 'select')
-      from pg_class c join (${schemasSql}) s on s.oid = relnamespace where relkind in ('r', 'p', 'v', 'm', 'f', 'S')`;
+      from pg_class c join (${schemasSql}) s on s.oid = relnamespace
+     where relkind in ('r', 'p', 'v', 'm', 'f', 'S') and c.oid not in (${closedPartitionsSql})`;
 }
 
 /**
@@ -33,7 +41,8 @@ function writtenObjectsSql(writer: string): string {
                         else ${['insert', 'update', 'delete'].map(has).join(' and ')} end as granted
       from pg_class c join (${schemasSql}) s on s.oid = relnamespace
      where (relkind in ('r', 'p', 'f', 'S') or relkind = 'v' and relowner not in (select oid from pg_roles where rolsuper))
-       and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = c.oid and deptype = 'e')`;
+       and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = c.oid and deptype = 'e')
+       and c.oid not in (${closedPartitionsSql})`;
 }
 
 /** Default privileges, each with the kind of object as SQL and as pg_default_acl write it. */
@@ -81,6 +90,10 @@ export const contentsSql = `
        covered_for_writes as (${coveredSql('(table writer)', writeDefaults)})
   select (${lackingSql('objects', 'covered')}) as unreadable,
          (${lackingSql('written', 'covered_for_writes')}) as unwritable,
+         (select json_build_object('number', count(*), 'first', coalesce(to_json((array_agg(
+                   json_build_object('schema', nspname, 'relation', relname) order by nspname, relname))[:${mostNames}]), '[]'))
+            from (select distinct nspname, relname from (${openPartitionsSql}) rights) parts) as "openPartitions",
+         not ${hasPartitionTriggerSql} as "lacksPartitionTrigger",
          array(select distinct pg_get_userbyid(owner)::text from objects) as owners,
          array(table covered) as covered,
          array(table covered_for_writes) as "coveredForWrites",
@@ -107,16 +120,21 @@ export function sharingSteps(change: SharingChange): Step[] {
     const text = `revoke all on database ${quoted(database)} from ${quoted(change.group)} cascade`;
     return [change.isOpen ? { database, text: `${text}; ${revocationSql(change.group)}` } : { text }];
   }
+  // the trigger is committed first, so that it covers a partition that is created during the second step
+  if (change.kind === 'close-partitions')
+    return [partitionTriggerSql, closePartitionsSql].map((text) => ({ database, text }));
   const isRead = change.kind === 'share-tables';
   const group = isRead ? readGroup(database) : writeGroup(database);
-  const present = grantingSql((isRead ? readObjectsSql : writtenObjectsSql)(`${literal(group)}::name`), group);
+  const objects = (isRead ? readObjectsSql : writtenObjectsSql)(`${literal(group)}::name`);
+  // TimescaleDB passes a grant on a hypertable on to its chunks
+  const present = `${grantingSql(objects, group)}; ${closePartitionsSql}`;
   const future = (isRead ? readDefaults : writeDefaults).map(
-    ([privilege, objects]) =>
-      `alter default privileges for role ${change.creators.map(quoted).join(', ')} grant ${privilege} on ${objects} to ${quoted(group)}`,
+    ([privilege, kind]) =>
+      `alter default privileges for role ${change.creators.map(quoted).join(', ')} grant ${privilege} on ${kind} to ${quoted(group)}`,
   );
   // the defaults are committed first, so that they cover a table that is created during the second step
   return [
-    ...(change.creators.length === 0 ? [] : [{ database, text: future.join(';\n') }]),
+    ...(change.creators.length === 0 ? [] : [{ database, text: [partitionTriggerSql, ...future].join(';\n') }]),
     {
       database,
       text: isRead ? `${present}; grant connect on database ${quoted(database)} to ${quoted(group)}` : present,

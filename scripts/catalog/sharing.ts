@@ -15,6 +15,15 @@ export type SharingChange =
   | (Sharing & { readonly kind: 'share-tables' })
   /** The same for its write group. */
   | (Sharing & { readonly kind: 'share-rows' })
+  /** Its groups lose their rights on the `open` partitions of tables with row security, and get none on future ones. */
+  | {
+      readonly kind: 'close-partitions';
+      readonly database: string;
+      readonly open: Lacking;
+      /** The present members of its read group, and of its write group. */
+      readonly readers: readonly string[];
+      readonly writers: readonly string[];
+    }
   /** `group` is named after another database, of which this one is a copy or has had the name. */
   | { readonly kind: 'unshare'; readonly database: string; readonly group: string; readonly isOpen: boolean };
 
@@ -47,9 +56,24 @@ export function sharingChanges(declared: Catalog, existing: Existing): SharingCh
   });
 }
 
+/** A database whose contents are not known gets the event trigger with its readers' first rights. */
+export function closingChanges(declared: Catalog, { contents, roles }: Existing): SharingChange[] {
+  const membersOf = (group: string) =>
+    [...roles.values()]
+      .filter(({ memberships }) => memberships.some((one) => one.group === group))
+      .map(({ name }) => name);
+  return readDatabases(declared).flatMap((database) => {
+    const { openPartitions: open = { number: 0, first: [] }, lacksPartitionTrigger = false } =
+      contents.get(database) ?? {};
+    if (open.number === 0 && !lacksPartitionTrigger) return [];
+    const [readers, writers] = [membersOf(readGroup(database)), membersOf(writeGroup(database))];
+    return { kind: 'close-partitions', database, open, readers, writers } as const;
+  });
+}
+
 /** Whether `change` gives a group that is not new the future objects of the database's owner, which a REVOKE has taken. */
 export function regrantsFuture(change: SharingChange, { roles, databases, contents }: Existing): boolean {
-  if (change.kind === 'unshare') return false;
+  if (change.kind !== 'share-tables' && change.kind !== 'share-rows') return false;
   const { database, creators } = change;
   const [present, inside] = [databases.get(database), contents.get(database)];
   // the right to connect is given last, so without it the database was never shared

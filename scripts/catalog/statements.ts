@@ -113,6 +113,7 @@ export function databaseSteps(change: DatabaseChange): Step[] {
       return [{ database, text: extensionSql(change) }];
     case 'share-tables':
     case 'share-rows':
+    case 'close-partitions':
     case 'unshare':
       return sharingSteps(change);
   }

@@ -1,13 +1,14 @@
 /** What a deploy means for the declared roles and databases. The changes are those that the hook Catalog computes. Pure. */
-import { decodeCatalog, shownName, type Catalog } from '../../cluster/catalog.js';
+import { decodeCatalog, readDatabases, shownName, type Catalog } from '../../cluster/catalog.js';
 import { hookAddress } from '../../cluster/hooks.js';
 import { decodeLogins } from '../../cluster/role-credentials.js';
-import { changesOf } from '../catalog/changes.js';
+import { changesOf, type Change } from '../catalog/changes.js';
 import { idleCreateDatabase } from '../catalog/create-database.js';
 import { describeChange } from '../catalog/describe.js';
 import type { Existing } from '../catalog/existing.js';
 import { describeJobs, lockedRoles, type Jobs } from '../catalog/jobs.js';
 import type { Owned } from '../catalog/owned.js';
+import { isLockOut, lockOuts, nothingDeclared, removedRoles, type Wanted } from '../catalog/removed-roles.js';
 import type { AccessReview } from './access.js';
 import { ownershipWarnings } from './demotions.js';
 import { asDeployed } from './deployed-catalog.js';
@@ -15,6 +16,7 @@ import { describeDrift, driftOf, isLeftOver } from './drift.js';
 import { count, list, listSome } from './format.js';
 import { accessRemarks, definerWarnings } from './other-access.js';
 import { regrantLines } from './regrants.js';
+import { reviewRemovedRoles } from './removed-roles.js';
 import { renameWarnings } from './renames.js';
 import { loginsUsing, worldAfter, worldOf, type World } from './rights.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
@@ -25,11 +27,13 @@ import { reviewSessions, type OpenSessions } from './sessions.js';
 export interface PlannedCatalog {
   /** As last deployed, and as declared now. */
   readonly before: Catalog;
-  readonly after: Catalog;
+  readonly after: Wanted;
   /** The last run of the hook has failed, so `before` may never have been in force. */
   readonly hasFailed: boolean;
   /** The deploy runs the hook. */
   readonly runs: boolean;
+  /** The hook was last run by a version that left partitions open. @default false */
+  readonly leftPartitionsOpen?: boolean;
 }
 
 export interface CatalogReview {
@@ -48,20 +52,39 @@ export interface CatalogReview {
   readonly unwritable?: readonly string[];
 }
 
-const nothingDeclared: Catalog = { roles: [], databases: [], drop: [] };
-
 /** Undefined if no role and no database is declared, or was. @throws Error for the declaration of another version */
 export function plannedCatalog({ resources }: Pick<TerraformPlan, 'resources'>): PlannedCatalog | undefined {
   const hook = resources.get(hookAddress('catalog'));
   if (hook === undefined) return undefined;
   const declaredIn = (side: Attributes | undefined) =>
     side === undefined ? nothingDeclared : decodeCatalog(String(field(side, 'declared', 'triggers_replace')));
-  return {
-    before: declaredIn(hook.before),
-    after: declaredIn(hook.after),
+  const [before, after] = [declaredIn(hook.before), declaredIn(hook.after)];
+  const planned = {
+    before,
+    after,
     hasFailed: hook.reason === 'replace_because_tainted',
     runs: isCreated(hook),
+    leftPartitionsOpen: field(hook.before, 'partitions', 'triggers_replace') === undefined,
   };
+  const deployed = before.roles.map(({ name }) => name);
+  return withRemoved(planned, removedRoles(deployed, after));
+}
+
+/** @param removed in place of those that the state tells. Without `planned`, the state has no hook Catalog. */
+export function withRemoved(
+  planned: PlannedCatalog | undefined,
+  removed: readonly string[],
+): PlannedCatalog | undefined {
+  if (planned === undefined && removed.length === 0) return undefined;
+  const empty = { before: nothingDeclared, after: nothingDeclared, hasFailed: false, runs: false };
+  const known: PlannedCatalog = planned ?? empty;
+  const after: Wanted = { ...known.after, removed };
+  return removed.length === 0 && known.after.removed === undefined ? known : { ...known, after };
+}
+
+/** What the deploy changes. Where it does not run the hook Catalog, the hook Version locks out the removed roles. */
+export function changesBy({ after, runs }: PlannedCatalog, existing: Existing): Change[] {
+  return runs ? changesOf(after, existing) : lockOuts(after, existing);
 }
 
 /** The roles whose credentials the deploy writes. */
@@ -104,7 +127,9 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
   const drift = existing === undefined || planned.hasFailed ? [] : driftOf(planned.before, existing, due);
   const byHand = [...new Set(drift.flatMap((change) => describeDrift(change) ?? []))];
   const left = drift.filter(isLeftOver).flatMap((change) => describeChange(change) ?? []);
-  const changes = runs ? due : [];
+  const changes = changesBy(planned, present);
+  const { removed = [] } = after;
+  const ofRemoved = reviewRemovedRoles(removed, lockedRoles(changes.filter(isLockOut)), facts);
   const dropped = changes.filter(({ kind }) => kind === 'drop-database');
   const released = releasedBy(planned, existing);
   const [now, then] = worldsOf(planned, present);
@@ -115,7 +140,9 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
     ...(runs && existing !== undefined ? adoptions(planned, existing) : []),
     ...(facts.access?.changes ?? []),
     ...released.databases.map((name) => `no longer manages database ${shownName(name)}`),
-    ...released.roles.map((name) => `no longer manages role ${shownName(name)}`),
+    ...released.roles
+      .filter((name) => !lockedRoles(changes).includes(name))
+      .map((name) => `no longer manages role ${shownName(name)}`),
   ];
   const names = dropped.flatMap((change) => ('database' in change ? shownName(change.database) : []));
   const weakenings = changes.flatMap((change) => catalogWeakening(change, planned.before.roles) ?? []);
@@ -127,21 +154,33 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
   };
   const sessions =
     existing && facts.sessions
-      ? reviewSessions(facts.sessions, { declared: after, existing, due, repair: runs ? undefined : repair })
+      ? reviewSessions(
+          facts.sessions,
+          runs || removed.length > 0
+            ? { declared: after, existing, due: changes, repair: undefined }
+            : { declared: after, existing, due, repair },
+        )
       : { warnings: [], remarks: [] };
   return {
     clause: clauseOf(described),
     changes: described,
     dropped: names,
-    dangers: names.map(
-      (name) =>
-        `dropDatabases drops database ${name} with all its data${existing === undefined ? ', if it exists' : ''}, on every server at once.`,
-    ),
+    dangers: [
+      ...names.map(
+        (name) =>
+          `dropDatabases drops database ${name} with all its data${existing === undefined ? ', if it exists' : ''}, on every server at once.`,
+      ),
+      ...ofRemoved.dangers,
+    ],
     warnings: [
+      ...ofRemoved.warnings,
+      ...(runs && existing === undefined ? unreadPartitions(planned) : []),
       ...(runs && byHand.length > 0 ? [`${sentence} The deploy reverts that; to keep it, declare it.`] : []),
       ...(runs ? regrantLines(due, drift, 'The deploy') : []),
       ...(weakenings.length > 0 ? [`Rights or guarantees change: ${listSome(weakenings)}.`] : []),
-      ...describeJobs(lockedRoles(changes), facts.jobs).map((line) => `${line}.`),
+      ...describeJobs(lockedRoles(changes.filter((change) => !isLockOut(change))), facts.jobs).map(
+        (line) => `${line}.`,
+      ),
       ...sessions.warnings,
       ...(facts.access?.warnings ?? []),
       ...(runs ? certificateWarnings(after, present) : []),
@@ -172,9 +211,18 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
 }
 
 /** The rights before and after the deploy. */
-export function worldsOf({ after, runs }: PlannedCatalog, existing: Existing): [World, World] {
+export function worldsOf(planned: PlannedCatalog, existing: Existing): [World, World] {
   const now = worldOf(existing);
-  return [now, runs ? worldAfter(now, changesOf(after, existing)) : now];
+  return [now, worldAfter(now, changesBy(planned, existing))];
+}
+
+/** Only the cluster can tell whether it has such partitions. */
+function unreadPartitions({ before, after, leftPartitionsOpen = false }: PlannedCatalog): string[] {
+  const databases = readDatabases(before).filter((name) => readDatabases(after).includes(name));
+  if (!leftPartitionsOpen || databases.length === 0) return [];
+  return [
+    `If a table of ${listSome(databases.map(shownName))} has row security, readOnly and readWrite lose their rights on its partitions. The tables were not read.`,
+  ];
 }
 
 /** PostgreSQL asks all clients for a certificate, or none. A new cluster has no client yet. */
@@ -216,11 +264,9 @@ function releaseRemarks({ roles, databases }: Released, world: World): string[] 
     ...(logins.length === 0
       ? []
       : [
-          `A deleted line locks nobody out: the password and the rights of ${listSome(logins)} stay valid. To end a role's logins and sessions, deploy login: false first.`,
+          `This deploy does not lock out ${listSome(logins)}, because the servers have no record of an earlier declaration. To lock out a role, declare it with login: false.`,
         ]),
-    ...(members.length === 0
-      ? []
-      : [`A deleted line ends no membership, and neither does login: false: ${listSome(members)}.`]),
+    ...(members.length === 0 ? [] : [`A role that loses its login keeps its members: ${listSome(members)}.`]),
   ];
 }
 
@@ -242,7 +288,7 @@ function clauseOf(lines: readonly string[]): string | undefined {
   if (lines.length === 0) return undefined;
   // a sentence about a role, such as "analyst may read shop", has a subject of its own
   const actions = lines
-    .filter((line) => /^(drops|creates|adopts|no longer manages) /.test(line))
+    .filter((line) => /^(drops|creates|adopts|locks out|no longer manages) /.test(line))
     .slice(0, mostInVerdict);
   if (actions.length === 0) return `makes ${count(lines.length, 'change')} to roles and databases`;
   const rest = lines.length - actions.length;

@@ -42,13 +42,14 @@ function subjectOf(change: Change): string {
 
 /** Whether `change` may be due without anybody's fault: after an earlier version, a rename or a copy. */
 export function isLeftOver({ kind }: Change): boolean {
-  return kind === 'remove-password' || kind === 'share-extension' || kind === 'unshare';
+  return ['remove-password', 'share-extension', 'unshare', 'close-partitions'].includes(kind);
 }
 
 /** What somebody did, so that `change` is needed; undefined if another change tells that, or regrantLines(). */
 export function describeDrift(change: Change): string | undefined {
   const subject = ownerOf(change);
   switch (change.kind) {
+    case 'close-partitions':
     case 'create-group':
     case 'drop-database':
     case 'remove-password':

@@ -6,6 +6,7 @@ import type { Change } from '../catalog/changes.js';
 import type { Existing, ExistingDatabase } from '../catalog/existing.js';
 import { keptSettings } from '../catalog/follow-up.js';
 import { describeSessions, type Client } from '../catalog/open-sessions.js';
+import type { Wanted } from '../catalog/removed-roles.js';
 import { listSome } from './format.js';
 import { withoutCredentials } from './redact.js';
 
@@ -18,7 +19,7 @@ export interface OpenSessions {
 }
 
 export interface SessionFacts {
-  readonly declared: Catalog;
+  readonly declared: Wanted;
   readonly existing: Existing;
   /** Those that the next run of the hook, or of `repair`, makes. */
   readonly due: readonly Change[];

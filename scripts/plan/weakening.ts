@@ -45,7 +45,8 @@ export function catalogWeakening(change: Change, deployed: Catalog['roles']): st
   const when = (holds: boolean) => (holds ? describeChange(change) : undefined);
   switch (change.kind) {
     case 'alter-role':
-      return when(takesRights(change.from, change.to));
+      // reviewRemovedRoles() has a warning of its own
+      return when(change.isRemoved !== true && takesRights(change.from, change.to));
     case 'set':
       return change.name === 'synchronous_commit' && !/^(on|t.*|y.*|1|remote_apply)$/i.test(change.to)
         ? `a failover can lose the commits of ${shownName(change.role)}, whose synchronous_commit is ${change.to}`
@@ -62,6 +63,7 @@ export function catalogWeakening(change: Change, deployed: Catalog['roles']): st
     case 'move-extension':
     case 'update-extension':
     case 'unshare':
+    case 'close-partitions':
     case 'change-owner':
       return describeChange(change);
     case 'create-group':

@@ -236,6 +236,11 @@ describe('a deploy that moves the default, and deletes the line of ops', { timeo
     const left = await Promise.all(held.map(async (goesOn) => goesOn()));
     expect(left.filter(Boolean)).toEqual(servers.map((server) => `wide ${server}`));
     expect(await containerIds()).toBe(before);
+    expect((await waysFrom('office'))['ops']).toBe('');
+    // it keeps its list, which holds once it has its login back
+    await project.sqlAtPrimary('alter role ops login');
+    const ofOps = async () => (await waysFrom('office'))['ops'];
+    await eventually('the login of ops', ofOps, (open) => open === direct, 60_000);
     expect(await whoGetsIn()).toEqual(afterwards);
     expect(reviewed).toContain('Careful');
     expect(reviewed).toMatch(/allowFrom is narrowed.*allowFrom is widened.*The poolers refuse wide,/);

@@ -13,7 +13,7 @@ type Address = 'session' | 'pool' | 'reads' | 'standby';
 
 const context = { nodes: 3, pooler: true, logicalReplication: true, databases: { shop: { owner: 'shop' } } };
 const member = { memberOf: ['shop'] };
-let roles: Record<string, object> = {
+let roles: Record<string, object | undefined> = {
   shop: {},
   cdc: { replication: true },
   analyst: { readOnly: ['shop'] },
@@ -21,6 +21,7 @@ let roles: Record<string, object> = {
   web: { ...member, settings: { statement_timeout: '30s', timezone: 'UTC' } },
   batch: { ...member, settings: { work_mem: '5MB' } },
   worker: member,
+  leaver: member,
   leaked: member,
   api: { ...member, settings: { role: 'shop' } },
   api2: { loginFor: 'api' },
@@ -107,7 +108,7 @@ describe('a deploy that takes rights away and changes settings', () => {
   let inTransaction: string;
 
   beforeAll(async () => {
-    for (const role of ['analyst', 'migrator', 'web', 'batch', 'shop'])
+    for (const role of ['analyst', 'migrator', 'web', 'batch', 'shop', 'leaver'])
       for (const address of ports.keys()) open.set(`${role} ${address}`, await hold(role, address));
     open.set('in a transaction', await hold('batch', 'pool'));
     await sessionOf('in a transaction').ask('begin');
@@ -115,6 +116,7 @@ describe('a deploy that takes rights away and changes settings', () => {
     await eventually('the stream', streams, (count) => count === '1', 60_000);
     declare({
       cdc: { login: false },
+      leaver: undefined,
       analyst: { login: false, readOnly: ['shop'] },
       migrator: { readOnly: ['shop'] },
       web: {
@@ -131,7 +133,7 @@ describe('a deploy that takes rights away and changes settings', () => {
 
   it('is reviewed with the sessions that it ends, and the settings that stay', () => {
     const said = review.replaceAll(/\s+/g, ' ');
-    expect(said).toContain('Careful');
+    expect(said).toMatch(/Dangerous.*no longer declares role leaver, which is still in use/);
     for (const text of [said, deploy]) {
       expect(text).toContain('1 replication connection of cdc in shop');
       expect(text).toContain('2 pool clients of analyst in shop');
@@ -148,6 +150,13 @@ describe('a deploy that takes rights away and changes settings', () => {
 
   it.each(['session', 'standby', 'pool', 'reads'])('ends an idle client of a locked role: %s', async (address) => {
     await expectEnded(sessionOf(`analyst ${address}`));
+  });
+
+  it.each(['session', 'standby', 'pool', 'reads'] as const)('locks a removed role out: %s', async (address) => {
+    await expectEnded(sessionOf(`leaver ${address}`));
+    expect(await outcomeOf(login('leaver', address), 'select 1')).toMatch(
+      /not permitted to log in|authentication failed/,
+    );
   });
 
   it('lets no client act as a role that it can no longer become', async () => {

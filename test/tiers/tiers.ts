@@ -86,7 +86,10 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   consumers: { long: ['faults/consumers'] },
   roles: {
     long: [
-      ...inside('extension/server', 'catalog-exceptions catalog-extensions catalog-jobs catalog-packages'),
+      ...inside(
+        'extension/server',
+        'catalog-exceptions catalog-extensions catalog-jobs catalog-packages catalog-partitions',
+      ),
       'cluster/roles',
       'cluster/client-certificates',
       'cluster/role-sessions',

@@ -8,7 +8,8 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { encodeCatalog } from '../../../cluster/catalog.js';
+import { programVersion } from '../../../base/version.mjs';
+import { catalogTriggers } from '../../../cluster/catalog.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import { declarationHash, type Declaration } from '../../../cluster/declaration.js';
 import { hookAddress, hookNames, type HookName } from '../../../cluster/hooks.js';
@@ -249,10 +250,13 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
     return identity === undefined ? undefined : { triggers: { marker: identity, volumes } };
   },
   // Docker does not show whether the roles and databases are as declared
-  catalog: (_declared, { applied, dropped: drop = [] }, ids) =>
-    applied?.catalog && {
-      triggers: { declared: encodeCatalog({ ...applied.catalog, drop }), join: ids.get(hookAddress('join')) },
-    },
+  catalog: (_declared, { applied, dropped: drop = [], version }, ids) => {
+    if (applied?.catalog === undefined) return undefined;
+    const { declared, partitions } = catalogTriggers({ ...applied.catalog, drop });
+    const join = ids.get(hookAddress('join'));
+    // an earlier version may have left the partitions open
+    return { triggers: { declared, partitions: version === programVersion() ? partitions : undefined, join } };
+  },
   credentials: asDeclared,
   'role-credentials': () => undefined,
   'pooler-image': asDeclared,

@@ -7,6 +7,7 @@ import { openDocker } from '../../access/docker.js';
 import { hasImage } from '../../access/engines.js';
 import { withLive, type Live } from '../../access/open.js';
 import { primaryOf } from '../../access/view.js';
+import { ifMajority } from '../../access/server-records.js';
 import { installed } from '../../access/image/paths.js';
 import { changesOf, obstaclesOf, type Change } from '../../catalog/changes.js';
 import { nothingExists, readExisting, type Existing } from '../../catalog/existing.js';
@@ -17,9 +18,11 @@ import { readLogins, unknownRolePassword } from '../../catalog/passwords.js';
 import { queryOf, type Query } from '../../catalog/session.js';
 import { roleSql } from '../../catalog/statements.js';
 import {
+  changesBy,
   plannedCatalog,
   reviewCatalog,
   rolesToWrite,
+  withRemoved,
   worldsOf,
   type CatalogReview,
   type PlannedCatalog,
@@ -28,6 +31,7 @@ import { demotions } from '../../plan/demotions.js';
 import { asDeployed } from '../../plan/deployed-catalog.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { factsOf, type ReviewInput } from '../../plan/situation.js';
+import { readRemovedRoles } from '../shared/removed-roles.js';
 import { checkAccess } from './access-checks.js';
 import type { Checked } from './plan-checks.js';
 import { readTasks } from '../../catalog/aftermath.js';
@@ -57,7 +61,7 @@ export async function checkCatalog(
   const { changes, held, restore } = found;
   const { plan, cluster, withDocker } = context;
   // without `cluster`, the hooks are another version's or there are none
-  const planned = cluster && changes.declared.length > 0 ? plannedCatalog(plan) : undefined;
+  const planned = cluster && changes.declared.length > 0 ? await readPlanned(found, context) : undefined;
   if (planned === undefined) return { unchecked: [] };
   const {
     existing,
@@ -83,11 +87,20 @@ export async function checkCatalog(
     obstacles: [...(believed ? obstaclesOf(planned.after, believed, isProtected) : []), ...obstacles],
     repair: commandName('start'),
   });
-  if (planned.runs || rolesToWrite(plan).length > 0 || !withDocker)
+  if (planned.runs || (planned.after.removed ?? []).length > 0 || rolesToWrite(plan).length > 0 || !withDocker)
     return { catalog: { ...catalog, unwritable }, unchecked };
   // the deploy does not depend on it
   const remarks = unchecked.map((what) => `Not known: ${withoutCredentials(what)}`);
   return { catalog: { ...catalog, remarks: [...catalog.remarks, ...remarks] }, unchecked: [] };
+}
+
+/** The deploy takes the removed roles from the servers, and after an interrupted deploy the state no longer has them. */
+async function readPlanned(found: Found, { plan }: Context): Promise<PlannedCatalog | undefined> {
+  const planned = plannedCatalog(plan);
+  if (found.restore?.acts === true) return withRemoved(planned, []);
+  if (found.situation.kind !== 'live') return planned;
+  const removed = await ifMajority(readRemovedRoles(found.prefix, openDocker(), planned?.after));
+  return removed === undefined ? planned : withRemoved(planned, removed);
 }
 
 async function read(planned: PlannedCatalog, found: Found, context: Context): Promise<Reading> {
@@ -153,16 +166,17 @@ async function readPrimary(
     databases: [...before.databases, ...after.databases],
   };
   const existing = await readExisting(both, query);
-  if (!runs) return { existing };
+  const due = changesBy(planned, existing);
+  const jobs = await readJobs(lockedRoles(due), existing, query);
+  if (!runs) return { existing, jobs };
   const mayChangeImage = changes.nodes.some(({ action }) => action === 'replaced');
-  const due = changesOf(after, existing);
   return {
     existing: mayChangeImage
       ? { ...existing, available: await extensionsInImage(after, context), offers: undefined, lackingLocales: [] }
       : existing,
     unchecked: mayChangeImage ? uncheckedLocales(after, existing) : [],
     obstacles: await refusedSettings(due, query),
-    jobs: await readJobs(lockedRoles(due), existing, query),
+    jobs,
     owned: await readOwned(demotions(...worldsOf(planned, existing)), existing, query),
   };
 }

@@ -1,10 +1,13 @@
 /** Asks before npm start makes a change that is not Safe: a new shell may simply lack the variable of a setting. */
 import { projectNoun } from '../../../base/commands.mjs';
+import { catalogOf } from '../../../cluster/catalog.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { readTextFile } from '../../../base/text-file.mjs';
+import { openDocker } from '../../access/docker.js';
+import { ifMajority } from '../../access/server-records.js';
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
@@ -15,6 +18,7 @@ import { reviewText } from '../../plan/markdown.js';
 import { withoutSecrets } from '../../plan/redact.js';
 import { isDeclaredDifferently } from '../../plan/state.js';
 import { planReview } from '../checks/plan-review.js';
+import { readRemovedRoles } from '../shared/removed-roles.js';
 
 const stays = 'nothing was deployed';
 
@@ -27,7 +31,11 @@ export async function confirmChange(settings: ClusterSettings, progress: Progres
   const state = readTextFile(statePath(projectDirectory, prefix));
   if (state === undefined || isFirstDeployUnfinished(prefix)) return;
   const cluster = hookCluster(settings, imageTag(programDirectory, settings));
-  if (!isNewHere && !isDeclaredDifferently(state, cluster, settings)) return;
+  if (!isNewHere && !isDeclaredDifferently(state, cluster, settings)) {
+    // after a failed deploy, only the servers know which roles it has declared
+    const removed = await ifMajority(readRemovedRoles(prefix, openDocker(), catalogOf(settings)));
+    if (removed === undefined || removed.length === 0) return;
+  }
   progress.working('The change is reviewed');
   const { review } = await planReview(settings);
   if (review.level === 'none' || (review.level === 'safe' && !isNewHere)) return;

@@ -3,10 +3,12 @@ import { programVersion } from '../../../base/version.mjs';
 import { openWatch } from '../../access/read.js';
 import { runningVersion } from '../../access/data-versions.js';
 import { applyCatalog } from '../../catalog/apply.js';
+import { nothingDeclared } from '../../catalog/removed-roles.js';
 import { recordSource } from '../../state/archive-source.js';
 import { openPauseNote } from '../../access/pause-record.js';
 import { readProtection } from '../../access/protection.js';
 import { findTls } from '../../access/server-tls.js';
+import { isPassive } from '../../access/site.js';
 import { isRefusal } from '../../lib/errors.js';
 import { nestedReport } from '../../lib/report.js';
 import { afresh } from '../../lib/one-reading.js';
@@ -32,6 +34,7 @@ import { rebuildForArchitecture } from '../upgrade/architecture.js';
 import { upgradePostgres } from '../upgrade/upgrade.js';
 import { recordVersion } from '../shared/version.js';
 import { storeDeclaration } from '../shared/declaration.js';
+import { readRemovedRoles, storeRemovedRoles } from '../shared/removed-roles.js';
 import { awaitServers, configureCompanions } from './health.js';
 import { repairReplication, resendSecrets, resendSettings } from './repairs.js';
 import type { Run, Step } from '../shared/step.js';
@@ -94,7 +97,8 @@ export const steps: readonly Step[] = [
   { name: 'restarts', hooks: ['join'], modes: withPrimary, run: restarts },
   // a roll alone does not run Join
   { name: 'extensions', hooks: ['join', 'version'], modes: withPrimary, run: extensions },
-  { name: 'catalog', hooks: ['catalog'], modes: withPrimary, run: catalog },
+  // Version has it too, because no other hook runs when the last role is removed
+  { name: 'catalog', hooks: ['catalog', 'version'], modes: withPrimary, run: catalog },
   // Join has it too, because restored data may have other certificates than the rules that came with it
   { name: 'certificates', hooks: ['join', 'catalog'], modes: withReader, run: enforceCertificates },
   { name: 'credentials', hooks: [], modes: withReader, run: credentials },
@@ -113,7 +117,13 @@ async function version(run: Run): Promise<void> {
 }
 
 async function declaration(run: Run): Promise<void> {
-  if (run.storedBy === undefined) await storeDeclaration(run, run.docker);
+  const { cluster, docker, site = {} } = run;
+  if (run.storedBy !== undefined) return;
+  // the roles of a standby cluster are its source's, and its promotion must lock nobody out
+  const removed = isPassive(site) ? [] : await readRemovedRoles(cluster.prefix, docker, run.catalog);
+  // first, because only the former declaration names them
+  await storeRemovedRoles(cluster.prefix, docker, removed);
+  await storeDeclaration(run, docker);
 }
 
 /** A roll alone does not run Join, and may change what the archive's data needs. */
@@ -194,13 +204,18 @@ async function extensions(run: Run): Promise<void> {
 }
 
 /** Only the hook's declaration has databases to drop, since only a deploy is reviewed. */
-async function catalog({ cluster, catalog: declared, docker, report, withLive }: Run): Promise<void> {
-  if (declared === undefined) return;
+async function catalog(run: Run): Promise<void> {
+  const { cluster, hook, docker, report, withLive } = run;
+  const removed = run.isRestored === true ? [] : await readRemovedRoles(cluster.prefix, docker, run.catalog);
+  const due = hook === 'version' ? undefined : run.catalog;
+  if (due === undefined && removed.length === 0) return;
+  const declared = { ...(due ?? nothingDeclared), removed };
   const mayDrop =
     declared.drop.length > 0 &&
     !cluster.protectData &&
     (await afresh(async () => readProtection(cluster.prefix, docker))).held.length === 0;
   await withLive(async (live) => applyCatalog(declared, live, report, !mayDrop));
+  await storeRemovedRoles(cluster.prefix, docker, []);
 }
 
 /** Its modules are loaded only for a standby cluster. */

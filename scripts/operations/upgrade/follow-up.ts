@@ -10,7 +10,8 @@ import { upgradeRecord, type UpgradeRecord, type UpgradeTask } from '../../acces
 import { primaryOf } from '../../access/view.js';
 import { runIn } from '../../access/image/client.js';
 import { postgresCommands } from '../../access/ask-server.js';
-import { awaitPrimary } from '../../catalog/session.js';
+import { closePartitions } from '../../catalog/apply.js';
+import { awaitPrimary, superuserPassword } from '../../catalog/session.js';
 import { codeOf, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { required } from '../../lib/shell.js';
@@ -68,6 +69,13 @@ export async function followUp(
     settle(openWatch(live, live.clock), live.clock, progress),
   );
   const failures: string[] = [];
+  try {
+    // pg_upgrade leaves the event trigger behind, and the tasks may take hours before the hook Catalog runs
+    if (catalog !== undefined)
+      await closePartitions(catalog, { query: await awaitPrimary(live), key: superuserPassword(live), report });
+  } catch (error) {
+    failures.push(messageOf(error));
+  }
   for (const task of begun.left) {
     try {
       await tasks[task]({ cluster, catalog, live, report, record, save });

@@ -47,5 +47,5 @@ export function catalogUntruths(review: Review, before: SeenCatalog, after: Seen
 }
 
 function releases(lines: readonly string[]): boolean {
-  return lines.includes('no longer manages role analyst');
+  return lines.some((line) => /^(locks out|no longer manages) role analyst$/.test(line));
 }

@@ -56,6 +56,38 @@ it('lets the owner schedule a job and make a hypertable, and a writer fill that'
   expect(await ask('web', 'shop', 'insert into m values (now()); delete from m returning 1')).toBe('1');
 });
 
+it('keeps a writer off the partitions that pg_partman makes for a table with row security', async () => {
+  const partition = `create table secrets (at timestamptz not null) partition by range (at);
+    alter table secrets enable row level security; select partman.create_parent('public.secrets', 'at', '1 day');
+    update partman.part_config set premake = 8, inherit_privileges = true, infinite_time_partitions = true
+     where parent_table = 'public.secrets';
+    select partman.run_maintenance('public.secrets')`;
+  expect(await ask('shop', 'shop', partition)).toBe('');
+  const usable = `select count(*) > 10 and not bool_or(has_table_privilege(inhrelid, 'select, insert, update, delete'))
+                    from pg_inherits where inhparent = 'secrets'::regclass`;
+  expect(await ask('web', 'shop', usable)).toBe('true');
+});
+
+it('keeps a writer off the chunks of a hypertable with row security, which it goes on using', async () => {
+  const hypertable = `create table readings (at timestamptz primary key, tenant text);
+    select create_hypertable('readings', 'at'); insert into readings values ('2026-01-01', 'other');
+    alter table readings enable row level security; create policy own on readings using (tenant = current_user);
+    create table bare (at timestamptz not null); select create_hypertable('bare', 'at');
+    alter table bare enable row level security; select 1`;
+  expect(await ask('shop', 'shop', hypertable)).toBe('1');
+  const write =
+    "insert into readings values ('2026-01-02', 'web'), ('2027-01-01', 'web'); select count(*) from readings";
+  expect(await ask('web', 'shop', write)).toBe('2');
+  const usable = (table: string) =>
+    `select count(*) from show_chunks('${table}') chunk where has_table_privilege(chunk, 'select, delete')`;
+  expect(await ask('web', 'shop', usable('readings'))).toBe('0');
+  // TimescaleDB makes a chunk without any DDL unless its hypertable has a key
+  await ask('shop', 'shop', 'insert into bare values (now())');
+  await query('revoke all on public.readings from pgraft_read_shop', { database: 'shop' });
+  await deploy(all);
+  expect(await ask('web', 'shop', `select (${usable('bare')}) + (${usable('readings')})`)).toBe('0');
+});
+
 it('gives no right by which their code would run as the superuser', async () => {
   const trigger = 'for each row execute function suppress_redundant_updates_trigger()';
   for (const [role, text] of [

@@ -10,6 +10,7 @@ import { changesOf } from '../../../scripts/catalog/changes.js';
 import { readExisting } from '../../../scripts/catalog/existing.js';
 import { followUp, readClients, type Places } from '../../../scripts/catalog/follow-up.js';
 import type { Server } from '../../../scripts/catalog/open-sessions.js';
+import { removedRoles, type Wanted } from '../../../scripts/catalog/removed-roles.js';
 import { queryAt } from '../../../scripts/catalog/session.js';
 import { systemClock, type Clock } from '../../../scripts/lib/clock.js';
 import { finishedIn } from '../../../scripts/operations/deploy/deploy-lines.js';
@@ -62,10 +63,11 @@ afterAll(async () => {
   await run('docker', ['rm', '--force', '--volumes', container]);
 });
 
-function declare(edit: { readonly roles?: object; readonly databases?: object } = {}): Catalog {
+function declare(edit: { readonly roles?: object; readonly databases?: object } = {}): Wanted {
   const kept = Object.entries<unknown>({ ...roles, ...edit.roles }).filter(([, role]) => role !== undefined);
   const settings = { roles: Object.fromEntries(kept), databases: { ...databases, ...edit.databases } };
-  return catalogOf(checkSettings(settings, 'test')) ?? expect.unreachable();
+  const declared = catalogOf(checkSettings(settings, 'test')) ?? expect.unreachable();
+  return { ...declared, removed: removedRoles(Object.keys(roles), declared) };
 }
 
 function placesOf(servers: readonly Server[], clock: Clock = systemClock): Places {
@@ -137,7 +139,11 @@ it.each([
     [],
   ],
   ['another way to connect', { roles: { analyst: { replication: true } } }, []],
-  ['a deleted line', { roles: { analyst: undefined, cdc: undefined } }, []],
+  [
+    'a removal from the code',
+    { roles: { analyst: undefined, cdc: undefined } },
+    [...ofAnalyst, 'cdc shop', 'cdc shop logical', 'cdc crm', 'cdc postgres physical'],
+  ],
   ['the lock of a group', { roles: { shop: { login: false } } }, ['shop shop']],
 ])('%s ends the sessions that it concerns, as the review says', async (_, edit, ending) => {
   await holdAll();
@@ -179,6 +185,16 @@ it('finishes an interrupted deploy, and only once', async () => {
   expect(await endedLogins()).toEqual(ofWeb);
   held.set('later', await holdSession({ ...endpoint, user: 'web', database: 'shop' }));
   expect(await deploy(demoted)).toEqual([]);
+});
+
+it('ends the sessions of a removed role after an interrupted deploy, also if that was the last role', async () => {
+  const emptied = { roles: [], databases: [], drop: [], removed: ['analyst', 'renamed'] };
+  await holdAll();
+  await change(emptied);
+  await expect(holdSession({ ...endpoint, user: 'analyst', database: 'shop' })).rejects.toThrow(/not permitted to log/);
+  await expect(deploy(emptied, placesOf([silent], hurriedClock()))).rejects.toThrow(/replica1/);
+  await deploy(emptied);
+  expect(await endedLogins()).toEqual(ofAnalyst);
 });
 
 it('ends what an earlier version has left open', async () => {

@@ -110,7 +110,7 @@ export const table: readonly Row[] = [
       'scripts/operations/shared/spread-passwords.ts',
       'scripts/commands/rotate-password.ts',
     ],
-    'extension/server/catalog extension/server/catalog-exceptions extension/server/catalog-extensions extension/server/catalog-jobs extension/server/catalog-packages extension/server/catalog-rights cluster/pooler-logins cluster/roles cluster/role-sessions cluster/team-secrets cluster/walk cluster/hardening hosts/roles',
+    'extension/server/catalog extension/server/catalog-exceptions extension/server/catalog-extensions extension/server/catalog-jobs extension/server/catalog-packages extension/server/catalog-partitions extension/server/catalog-rights cluster/pooler-logins cluster/roles cluster/role-sessions cluster/team-secrets cluster/walk cluster/hardening hosts/roles',
   ),
   feature(
     [

@@ -43,7 +43,10 @@ export const suites: readonly Suite[] = [
     name: 'logins',
     tests: [
       ...inside('cluster', 'access client-certificates pooler-logins role-sessions roles team-secrets tls'),
-      ...inside('extension/server', 'catalog-exceptions catalog-extensions catalog-jobs catalog-packages tls'),
+      ...inside(
+        'extension/server',
+        'catalog-exceptions catalog-extensions catalog-jobs catalog-packages catalog-partitions tls',
+      ),
       'cluster/clients/drivers',
       'cluster/pooler-differential',
       'extension/node/access',

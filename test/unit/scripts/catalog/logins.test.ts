@@ -22,9 +22,9 @@ describe("a role's password", () => {
     expect(findPassword(['present'], 'shop', verifier)).toBeUndefined();
   });
 
-  it('is gone for a locked role, and the refusal says so', () => {
+  it('is not given for a locked role, and the refusal says why', () => {
     const logins = new Map([['shop', { mayLogIn: false, hasCertificate: false, password: undefined }]]);
-    expect(() => expectLogin('shop', logins)).toThrow(/login: false has no password.*login: true/);
+    expect(() => expectLogin('shop', logins)).toThrow(/login: false .* removed from the code.*login: true/);
   });
 
   it('keeps the formula on which deployed roles depend', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { catalogOf } from '../../../../cluster/catalog.js';
+import { catalogOf, catalogTriggers, encodeCatalog } from '../../../../cluster/catalog.js';
 import type { CatalogSettings } from '../../../../cluster/settings/catalog.js';
 import { changesOf, obstaclesOf } from '../../../../scripts/catalog/changes.js';
 import {
@@ -8,6 +8,9 @@ import {
   type ExistingDatabase,
   type ExistingRole,
 } from '../../../../scripts/catalog/existing.js';
+import type { Jobs } from '../../../../scripts/catalog/jobs.js';
+import type { Client } from '../../../../scripts/catalog/open-sessions.js';
+import { plannedCatalog, reviewCatalog } from '../../../../scripts/plan/catalog.js';
 import { asDeployed as fromState } from '../../../../scripts/plan/deployed-catalog.js';
 import { reviewText } from '../../../../scripts/plan/markdown.js';
 import { worldAfter, worldOf } from '../../../../scripts/plan/rights.js';
@@ -120,10 +123,82 @@ describe('the review of roles and databases', () => {
     ]);
   });
 
-  it('says that deleted lines keep the data and the logins', () => {
+  it('says that deleted lines keep the data, and lock the roles out', () => {
     const result = reviewed(example, {}, inForce());
-    expect(result).toMatchObject({ level: 'safe', dangers: [] });
-    expect(result.remarks.join()).toMatch(/the data of shop stays.*rights of analyst and shop stay valid/);
+    expect(result).toMatchObject({ level: 'careful', dangers: [] });
+    expect(result.verdict).toMatch(/^locks out role analyst, locks out role shop/);
+    expect(result.cares).toEqual([expect.stringContaining('takes away the login of roles analyst and shop')]);
+    expect(result.remarks).toEqual([expect.stringContaining('the data of shop stays')]);
+  });
+
+  describe('of a removed role', () => {
+    const [before, after] = [example, { ...example, roles: { shop: {} } }].map(catalogOf);
+    const client = { role: 'analyst', database: 'shop', isReplication: false, address: null };
+    const reviewedWith = (clients: Client[], found: Jobs['found'], existing = inForce()) =>
+      reviewOfCatalogs(before, after, {
+        ...{ existing, obstacles: [], jobs: { found, unread: [] } },
+        sessions: { clients, problems: [], tasks: [] },
+      });
+
+    it('is Careful while only other roles are in use', () => {
+      expect(reviewedWith([{ ...client, role: 'shop', database: 'postgres' }], [])).toMatchObject({
+        level: 'careful',
+        cares: [expect.stringMatching(/^The deploy takes away the login of role analyst, .* undoes that\.$/)],
+      });
+    });
+
+    it.each([
+      [[client], [], 'ends 1 session of analyst in shop'],
+      [[{ ...client, isPooled: true }], [], 'ends 1 pool client of analyst in shop'],
+      [[], [{ role: 'analyst', words: 'subscription feed in shop' }], 'stops subscription feed in shop'],
+    ])('is Dangerous with the clients %j and the jobs %j', (clients, jobs, words) => {
+      expect(reviewedWith(clients, jobs)).toMatchObject({
+        level: 'dangerous',
+        dangers: [`The code no longer declares role analyst, which is still in use: the deploy ${words}.`],
+      });
+    });
+
+    it('is Safe if the role had no login, or was renamed by hand', () => {
+      expect(reviewedWith([], [], inForce({ login: false })).level).toBe('safe');
+      const roles = new Map([...inForce().roles].filter(([name]) => name !== 'analyst'));
+      expect(reviewedWith([], [], { ...inForce(), roles }).level).toBe('safe');
+    });
+
+    it('says from the state alone that it does not know who uses the role', () => {
+      expect(reviewOfCatalogs(before, after, { existing: undefined, obstacles: [] })).toMatchObject({
+        level: 'careful',
+        cares: [expect.stringContaining('Open sessions, jobs and subscriptions were not read')],
+      });
+    });
+  });
+
+  it('names the rights on partitions that a role loses', () => {
+    const existing = inForce();
+    const openPartitions = { number: 1, first: [{ schema: 'public', relation: 'invoice_2026' }] };
+    const contents = new Map([...existing.contents].map(([name, all]) => [name, { ...all, openPartitions }]));
+    const loss =
+      'closes the partitions of tables with row security in shop (public.invoice_2026), where it takes SELECT from analyst';
+    const edited = { ...example, roles: { ...example.roles, other: {} } };
+    expect(reviewed(example, edited, { ...existing, contents })).toMatchObject({
+      level: 'careful',
+      cares: [`Rights or guarantees change: ${loss}.`],
+    });
+    expect(reviewed(example, example, { ...existing, contents }).remarks).toEqual([
+      `Unlike this plan, npm start also ${loss}.`,
+    ]);
+  });
+
+  it('says from the state alone that the first deploy after 0.4.0 closes partitions', () => {
+    const declared = catalogOf(example) ?? expect.unreachable();
+    const [before, after] = [{ declared: encodeCatalog(declared) }, catalogTriggers(declared)].map((triggers) => ({
+      triggers_replace: triggers,
+    }));
+    const address = 'terraform_data.catalog';
+    const hook = { address, action: 'replace', before, after, unknown: {}, reason: undefined } as const;
+    const planned = plannedCatalog({ resources: new Map([[address, hook]]) }) ?? expect.unreachable();
+    expect(reviewCatalog(planned, { existing: undefined, obstacles: [], repair: '' }).warnings).toEqual([
+      expect.stringMatching(/^If a table of shop has row security, .* lose their rights on its partitions/),
+    ]);
   });
 
   it.each([
@@ -252,9 +327,8 @@ it('says whom login: false does not lock out', () => {
   expect(reviewed({ roles }, locked, asDeployed({ roles })).remarks).toEqual([
     'login: false locks no member out: web keeps the rights of shop.',
   ]);
-  expect(reviewed(locked, {}, asDeployed(locked)).remarks).toEqual([
-    expect.stringContaining('the rights of web stay valid'),
-    expect.stringContaining('neither does login: false: web keeps the rights of shop.'),
+  expect(reviewed({ roles: { shop: {} } }, {}, asDeployed(locked)).remarks).toEqual([
+    'A role that loses its login keeps its members: web keeps the rights of shop.',
   ]);
 });
 

@@ -1,4 +1,4 @@
-import { encodeCatalog, type Catalog } from '../../../../cluster/catalog.js';
+import { catalogTriggers, type Catalog } from '../../../../cluster/catalog.js';
 import { plannedCatalog, reviewCatalog, type CatalogFacts } from '../../../../scripts/plan/catalog.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
 import { review, type Review } from '../../../../scripts/plan/review.js';
@@ -12,9 +12,7 @@ export function reviewOfCatalogs(
   to: Catalog | undefined,
   facts: Omit<CatalogFacts, 'repair'>,
 ): Review {
-  const [before, after] = [from, to].map(
-    (declared) => declared && { triggers_replace: { declared: encodeCatalog(declared) } },
-  );
+  const [before, after] = [from, to].map((declared) => declared && { triggers_replace: catalogTriggers(declared) });
   const isSame = JSON.stringify(before) === JSON.stringify(after);
   const action = isSame ? 'none' : after === undefined ? 'delete' : before === undefined ? 'create' : 'replace';
   const address = 'terraform_data.catalog';

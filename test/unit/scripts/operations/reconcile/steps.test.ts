@@ -76,7 +76,7 @@ describe('a hook runs its own steps', () => {
     ['catalog', 'declaration access catalog certificates', 'declaration access certificates'],
     [
       'version',
-      'version declaration site records heartbeat begin empty access architecture extensions takeover images first backup preference registry',
+      'version declaration site records heartbeat begin empty access architecture extensions catalog takeover images first backup preference registry',
       'version declaration site records heartbeat access takeover images registry',
     ],
     ['protect', 'protection', 'protection'],
