@@ -135,7 +135,7 @@ describe('the review that cannot know the unlogged tables', () => {
   });
 
   it.each([
-    ['it did not answer in 60 s', async () => Promise.resolve({ ...failed(''), timedOut: true })],
+    ['it did not answer in 60 s', async () => Promise.resolve({ ...failed(''), timedOut: true as const })],
     ['Docker does not answer', async () => Promise.reject(new UserError('Docker does not answer'))],
   ])('does not take silence for their absence: %s', async (problem, exec) => {
     const { problems } = await readUnloggedRelations({ exec }, 'pgraft-primary');
