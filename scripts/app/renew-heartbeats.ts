@@ -1,9 +1,11 @@
 /** Gives an app's clusters a changed URL of their heartbeat. It is in no plan, and an empty plan runs no hook that would. */
 import { commandName } from '../../base/commands.mjs';
 import { openDocker } from '../access/docker.js';
+import { withLive } from '../access/open.js';
 import { openReport } from '../lib/report.js';
 import { withHookVariables } from '../operations/checks/plan-review.js';
 import { withMachines } from '../operations/machines/lock.js';
+import { reportFirstCall } from '../operations/settings/first-call.js';
 import { applyHeartbeat, compareHeartbeat } from '../operations/settings/heartbeat-url.js';
 import { refuseNewerCluster } from '../operations/shared/version.js';
 import { clustersIn } from '../plan/clusters.js';
@@ -21,7 +23,9 @@ export async function renewHeartbeats(json: string): Promise<void> {
       if (refusal === undefined && change === undefined) return;
       await withMachines(prefix, commandName('deploy'), async () => {
         await refuseNewerCluster(prefix, docker);
-        await applyHeartbeat(cluster, { docker, report: openReport() });
+        const report = openReport();
+        if (await applyHeartbeat(cluster, { docker, report }))
+          await reportFirstCall({ cluster, report, withLive: async (work) => withLive(cluster, work) });
       });
     });
   }

@@ -12,14 +12,22 @@ import type { Paint } from './format.js';
 /** Seconds. A server checks four times a minute. */
 const longestSilence = 90;
 
-/** It does not read the record with the URL, which an error could quote. The servers of a release have none of these files. */
+/** So much of the record `heartbeat` has its revision and none of its URL, which an error could quote. */
+const headBytes = 50;
+
+/** The servers of 0.3.0 and before have none of these files. */
 const query = `
   select case when declaration is json then declaration::jsonb #>> '{value,cluster,heartbeat}' end as variable,
-         (pg_stat_file('${recordFile('heartbeat')}', true)).size is not null as "hasRecord",
+         pg_read_file('${recordFile('heartbeat')}', 0, ${headBytes}, true) as head,
          pg_read_file('${heartbeatFile}', true) as report, extract(epoch from now())::float8 as now
     from pg_read_file('${recordFile(declarationRecord.name)}', true) declaration`;
 
-const row = z.object({ variable: z.string(), hasRecord: z.boolean(), report: z.string().nullable(), now: z.number() });
+const row = z.object({
+  variable: z.string(),
+  head: z.string().nullable(),
+  report: z.string().nullable(),
+  now: z.number(),
+});
 
 type Answer = ReturnType<typeof answerOf>;
 
@@ -30,6 +38,31 @@ export async function readHeartbeat(
   deadline: number,
   onUnknown: OnUnknown,
 ): Promise<HeartbeatView | undefined> {
+  const answers = await readAnswers(sql, view, deadline, onUnknown);
+  const [newest] = answers.toSorted((one, other) => other.called - one.called);
+  if (newest === undefined) return undefined;
+  const { variable, called, id } = newest;
+  const lastCall = called === 0 ? null : { at: new Date(called * 1000).toISOString(), id };
+  return { variable, lastCall, stopped: tellingOf(view, answers)?.faults ?? [whySilent(view, answers)] };
+}
+
+export interface CallOutcome {
+  /** `withheld`: the cluster is not well, so no call is due. */
+  readonly kind: 'arrived' | 'failed' | 'withheld' | 'unknown';
+  /** Empty if it has arrived. */
+  readonly reasons: readonly string[];
+}
+
+/** What has become of the calls of the newest URL. A report that may be about a former URL does not count. */
+export async function readCallOutcome(sql: Sql, view: ClusterView, deadline: number): Promise<CallOutcome> {
+  const answers = await readAnswers(sql, view, deadline);
+  const telling = tellingOf(view, answers);
+  if (telling?.calling === undefined) return { kind: 'unknown', reasons: [whySilent(view, answers)] };
+  if (telling.called > 0) return { kind: 'arrived', reasons: [] };
+  return { kind: telling.hasFailed ? 'failed' : 'withheld', reasons: telling.faults };
+}
+
+async function readAnswers(sql: Sql, view: ClusterView, deadline: number, onUnknown?: OnUnknown): Promise<Answer[]> {
   const read = await readEach(
     answeringServers(view),
     async ({ id, endpoint }) => {
@@ -38,37 +71,52 @@ export async function readHeartbeat(
     },
     onUnknown,
   );
-  const answers = read.flat();
-  const [newest] = answers.toSorted((one, other) => other.called - one.called);
-  if (newest === undefined) return undefined;
-  const { variable, called, id } = newest;
-  const lastCall = called === 0 ? null : { at: new Date(called * 1000).toISOString(), id };
-  return { variable, lastCall, stopped: whyStopped(view, answers) };
+  return read.flat();
 }
 
 /** The report is that of images/server/node/loop/heartbeat.sh. */
-function answerOf(id: number, { variable, hasRecord, report, now }: z.infer<typeof row>) {
+function answerOf(id: number, { variable, head, report, now }: z.infer<typeof row>) {
   const values = (name: string) =>
     (report ?? '').split('\n').flatMap((line) => (line.startsWith(`${name}=`) ? line.slice(name.length + 1) : []));
   return {
-    ...{ id, variable, hasRecord },
+    ...{ id, variable },
+    /** The revision of its record with the URL; 0 without one. */
+    stored: Number(/"revision":(\d+)/.exec(head ?? '')?.[1] ?? 0),
+    /** The revision that the report is about. A server of 0.4.0 does not tell it. */
+    calling: values('revision').map(Number)[0],
     isRecent: now - Number(values('checked')[0]) <= longestSilence,
     isCaller: values('caller').length > 0,
+    hasFailed: values('failed').length > 0,
     called: Number(values('called')[0]) || 0,
     faults: values('fault').map(serverMessage),
   };
 }
 
-function whyStopped(view: ClusterView, answers: readonly Answer[]): string[] {
+/** A former primary's report stays for some seconds. */
+function candidatesOf(view: ClusterView, answers: readonly Answer[]): Answer[] {
   const primary = primaryOf(view);
-  // a former primary's report stays for some seconds
-  const candidates = answers.filter(({ id }) => primary === undefined || id === primary.id);
-  const recent = candidates.filter(({ isRecent }) => isRecent);
-  const telling = recent.find(({ isCaller }) => isCaller) ?? recent.find(({ faults }) => faults.length > 0);
-  if (telling !== undefined) return telling.faults;
-  const lacking = candidates.find(({ hasRecord }) => !hasRecord);
-  if (lacking !== undefined) return [`${nameOf(view, lacking.id)} has no URL; ${commandName('start')} sends it`];
-  return ['the server that makes the calls has not reported a check yet; it checks every 15 s'];
+  return answers.filter(({ id }) => primary === undefined || id === primary.id);
+}
+
+function newestRevision(answers: readonly Answer[]): number {
+  return Math.max(...answers.map(({ stored }) => stored));
+}
+
+/** The answer that tells whether the newest URL is called, or why not. */
+function tellingOf(view: ClusterView, answers: readonly Answer[]): Answer | undefined {
+  const current = candidatesOf(view, answers).filter(
+    ({ isRecent, stored, calling = stored }) => isRecent && calling === newestRevision(answers),
+  );
+  return current.find(({ isCaller }) => isCaller) ?? current.find(({ faults }) => faults.length > 0);
+}
+
+function whySilent(view: ClusterView, answers: readonly Answer[]): string {
+  if (answers.length === 0) return 'no server answers';
+  const lacking = candidatesOf(view, answers).find(({ stored }) => stored === 0 || stored < newestRevision(answers));
+  if (lacking === undefined)
+    return 'the server that makes the calls has not reported a check yet; it checks every 15 s';
+  const has = lacking.stored === 0 ? 'has no URL' : 'lacks the newest URL';
+  return `${nameOf(view, lacking.id)} ${has}; ${commandName('start')} sends it`;
 }
 
 function nameOf(view: ClusterView, id: number): string {
@@ -84,4 +132,10 @@ export function heartbeatLines(view: ClusterView, { lastCall, stopped }: Heartbe
     stopped.length === 0 ? paint.good('Calls: every minute') : paint.notable('Calls: none at present'),
     ...stopped.map((reason) => paint.notable(`- ${reason}`)),
   ];
+}
+
+/** Pure. */
+export function heartbeatRemarks({ heartbeat }: Pick<ClusterView, 'heartbeat'>): string[] {
+  if (heartbeat === undefined || heartbeat.stopped.length === 0) return [];
+  return [`no call of the heartbeat arrives at present: ${heartbeat.stopped.join('; ')}`];
 }

@@ -12,6 +12,7 @@ import { pressureRemarks } from './pressure-remarks.js';
 import { failoverRemarks } from './recent-failovers.js';
 import { sizeText } from './format.js';
 import { unescapedProblemsOf, votersOf } from './health.js';
+import { heartbeatRemarks } from './heartbeat.js';
 import { invalidIndexRemarks } from './invalid-indexes.js';
 import { dockerFor } from './machine-advice.js';
 import { networkRemarks } from './network.js';
@@ -50,6 +51,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...logicalSlotRemarks(view),
     ...passwordRemarks(view),
     ...exporterRemarks(view),
+    ...heartbeatRemarks(view),
     ...tlsRemarks(view),
     ...keyRemarks(view),
     ...pendingRemarks(view),

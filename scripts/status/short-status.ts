@@ -14,6 +14,7 @@ import { terminalLine } from '../lib/terminal-text.js';
 import { commitsWait, failoverSafety, failoverSentence } from './failover.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
 import { problemOf, problemsOf, quorumOf } from './health.js';
+import { heartbeatRemarks } from './heartbeat.js';
 import { isMarkedLost } from './machine-advice.js';
 import { lacksBackups, noBackupsSentence } from './no-backups.js';
 import { remarksOf } from './remarks.js';
@@ -33,6 +34,8 @@ export function shortStatus(view: ClusterView, colours: Paint = plain): string {
     ...problems.map((problem) => paint.bad(`- ${problem}`)),
     ...failoverWarning(view).map(paint.notable),
     ...(lacksBackups(view) ? [paint.notable(noBackupsSentence(view.prefix))] : []),
+    // a receiver that was never called raises no alarm, so nothing else may tell of this
+    ...heartbeatRemarks(view).map((remark) => paint.notable(`Warning: ${remark}`)),
   ];
   const blocks = [findings, serverTable(view, paint), omittedWarnings(view).map(paint.notable)];
   return blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
@@ -45,7 +48,7 @@ function failoverWarning(view: ClusterView): string[] {
 }
 
 function omittedWarnings(view: ClusterView): string[] {
-  const { length } = remarksOf(view);
+  const length = remarksOf(view).length - heartbeatRemarks(view).length;
   if (length === 0) return [];
   return [`${commandName('status')} also shows ${length === 1 ? '1 warning' : `${length} warnings`}.`];
 }

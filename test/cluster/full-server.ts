@@ -87,7 +87,7 @@ export function fullServerSuite(shared: () => ClusterProject): void {
       const port = await portOf(project.container('rw'), 5432);
       for (const database of hundred) await visit(port, database);
       const primary = await project.primary();
-      const pooled = "usename in ('tenant', 'pgraft_pooler') and application_name <> 'pgraft-watch'";
+      const pooled = "usename in ('tenant', 'pgraft_pooler') and application_name !~ '^pgraft-watch'";
       const left = async () => sessions(primary, pooled);
       await eventually('the idle connections to expire, those of the lookup too', left, (count) => count === 0, wide);
     });
@@ -146,7 +146,7 @@ export function fullServerSuite(shared: () => ClusterProject): void {
         for (;;) fillers.push(await connect(direct, 'tenant0'));
       };
       await expect(fill()).rejects.toThrow(/remaining connection slots/);
-      const pooled = "usename in ('tenant', 'pgraft_pooler') and application_name <> 'pgraft-watch'";
+      const pooled = "usename in ('tenant', 'pgraft_pooler') and application_name !~ '^pgraft-watch'";
       const idle = async () => sessions(primary, `${pooled} and datname <> 'tenant0' and state = 'idle'`);
       await eventually('the idle connections to expire', idle, (count) => count === 0, wide);
       await expect(fill()).rejects.toThrow(/remaining connection slots/);

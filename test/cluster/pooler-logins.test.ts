@@ -40,7 +40,7 @@ describe('a cluster with poolers', () => {
     );
     await Promise.all(missing);
     const lookups =
-      "select count(*) from pg_stat_activity where usename = 'pgraft_pooler' and application_name <> 'pgraft-watch'";
+      "select count(*) from pg_stat_activity where usename = 'pgraft_pooler' and application_name !~ '^pgraft-watch'";
     expect(Number(await project.sqlAtPrimary(lookups))).toBeLessThanOrEqual(8);
     expect(await ask(address, 'select current_user')).toBe('app');
   });

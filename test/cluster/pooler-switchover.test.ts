@@ -87,7 +87,7 @@ async function countStalls(): Promise<() => Promise<number>> {
 
 describe('replication connections', () => {
   it('log in at a pool that has been quiet for longer than PgBouncer trusts a connection', async () => {
-    const lookups = `from pg_stat_activity where usename = 'pgraft_pooler' and application_name <> 'pgraft-watch'`;
+    const lookups = `from pg_stat_activity where usename = 'pgraft_pooler' and application_name !~ '^pgraft-watch'`;
     const fill = async () => {
       await Promise.all(Array.from({ length: 8 }, async () => ask(writes, 'select 1')));
       return project.sqlAtPrimary(`select count(*) ${lookups}`);

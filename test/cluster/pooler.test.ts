@@ -191,7 +191,7 @@ describe('a cluster with poolers', () => {
     const primary = project.container(await project.primary());
     await ask(address, 'select 1');
     const lookups = await project.sqlAtPrimary(
-      "select string_agg(pid::text, ' ') from pg_stat_activity where usename = 'pgraft_pooler' and application_name <> 'pgraft-watch'",
+      "select string_agg(pid::text, ' ') from pg_stat_activity where usename = 'pgraft_pooler' and application_name !~ '^pgraft-watch'",
     );
     await docker('exec', primary, 'bash', '-c', `kill -STOP ${lookups}`);
     const client = new pg.Client({ connectionString: address });

@@ -52,6 +52,7 @@ it("is called by the primary of a first deploy, and by the next one after that m
   const env = { [heartbeat]: `http://${operatorAddress}:8080/ping` };
   const { status, output } = await operator.run(['node', 'scripts/run.mjs', 'start'], { env });
   expect(status, output).toBe(0);
+  expect(output).toContain('✓ the first call of the heartbeat has arrived');
   const first = rig.host(1);
   expect(await awaitCall(Boolean)).toEqual([first.address]);
   // by the second call, the standbys have seen the cluster well too

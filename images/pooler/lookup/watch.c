@@ -90,8 +90,8 @@ static PGconn *
 connect_to_next(const char *connection_string)
 {
 	/* The role has the other settings of our sessions. */
-	const char *names[] = {"dbname", "options", "application_name", NULL};
-	const char *values[] = {connection_string, "-clocal_preload_libraries=", "pgraft-watch", NULL};
+	const char *names[] = {"dbname", "options", NULL};
+	const char *values[] = {connection_string, "-clocal_preload_libraries=", NULL};
 	PGconn *connection = PQconnectStartParams(names, values, true);
 	PostgresPollingStatusType status = PGRES_POLLING_WRITING;
 	long long deadline = monotonic_ms() + ANSWER_MS;

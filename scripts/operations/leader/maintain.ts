@@ -338,7 +338,7 @@ class Maintenance {
 
 // PostgreSQL 18 also lists logins, which have no user yet. A pooler's watch of the server is no client.
 const clients = `backend_type = 'client backend' and usesysid is not null and pid <> pg_backend_pid()
-                 and (usename, application_name) <> ('pgraft_pooler', 'pgraft-watch')`;
+                 and not (usename = 'pgraft_pooler' and application_name like 'pgraft-watch%')`;
 const sessionsQuery = `select count(*)::int as sessions, now()::text as now from pg_stat_activity where ${clients}`;
 const transactionsQuery = `
   select count(*)::int as transactions from pg_stat_activity

@@ -23,6 +23,7 @@ import { storePasswords } from '../backups/stored-passwords.js';
 import { hasCredentials, updateCredentialsAuthority } from '../credentials/write-credentials.js';
 import { applyProtection } from '../protection/protect.js';
 import { updateExtensions } from '../extensions/update-extensions.js';
+import { reportFirstCall } from '../settings/first-call.js';
 import { applyHeartbeat } from '../settings/heartbeat-url.js';
 import { preferPrimary } from '../leader/prefer.js';
 import { spreadPasswords } from '../shared/spread-passwords.js';
@@ -74,8 +75,8 @@ export const steps: readonly Step[] = [
   { name: 'site', hooks: ['join', 'version'], modes: anySite, run: reconcileSite },
   // both spread all records, which a new volume lacks
   { name: 'records', hooks: ['version'], modes: anySite, run: records },
-  // Version has it too, so that any deploy that changes something brings a new URL
-  { name: 'heartbeat', hooks: ['join', 'version'], modes: anySite, run: heartbeat },
+  // Version ends any deploy that changes something, and only the hook that sends a URL knows that it is new
+  { name: 'heartbeat', hooks: ['version'], modes: anySite, run: heartbeat },
   { name: 'backups', hooks: ['join'], beforeDeploy: true, modes: withPrimary, run: backups },
   // Version has it too, for a value that a release has left in the code
   { name: 'begin empty', hooks: ['join', 'version'], modes: withPrimary, run: beginEmpty },
@@ -107,6 +108,8 @@ export const steps: readonly Step[] = [
   { name: 'images', hooks: ['version'], modes: anySite, run: images },
   { name: 'first backup', hooks: ['version'], modes: withPrimary, run: firstBackup },
   { name: 'preference', hooks: ['version'], modes: withPrimary, run: preferPrimary },
+  // after the first backup and a move of the primary, which hold the calls back
+  { name: 'first call', hooks: ['version'], modes: anySite, run: firstCall },
   // last, so that nothing waits for a registry that does not answer
   { name: 'registry', hooks: ['version'], modes: anySite, run: registry },
 ];
@@ -138,11 +141,19 @@ async function records({ cluster, hook, docker, report }: Run): Promise<void> {
 }
 
 async function heartbeat(run: Run): Promise<void> {
-  await applyHeartbeat(run.cluster, run).catch((error: unknown) => {
+  run.hasNewUrl = await applyHeartbeat(run.cluster, run).catch((error: unknown) => {
     // a mistake in a variable must not keep `start` from the repairs that follow
     if (run.hook !== undefined || !isRefusal(error)) throw error;
     run.report.note(`warning: ${error.message}`);
+    return false;
   });
+}
+
+async function firstCall(run: Run): Promise<void> {
+  if (run.hasNewUrl !== true) return;
+  await reportFirstCall(run);
+  // it may be from before the first call
+  run.healthy = undefined;
 }
 
 async function backups({ cluster, hook, site, docker, report }: Run): Promise<void> {

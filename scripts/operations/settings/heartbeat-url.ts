@@ -43,14 +43,15 @@ export async function compareHeartbeat({ prefix, heartbeat: variable }: Calling,
   return url === (await stored()) ? {} : { change: { url } };
 }
 
-/** Call it under the cluster's lock. @throws UserError */
-export async function applyHeartbeat(cluster: Calling, { docker, report }: Tools): Promise<void> {
+/** Call it under the cluster's lock. @returns whether the servers have got a new URL @throws UserError */
+export async function applyHeartbeat(cluster: Calling, { docker, report }: Tools): Promise<boolean> {
   const { refusal, change } = await compareHeartbeat(cluster, docker);
   if (refusal !== undefined) throw new UserError(refusal);
-  if (change === undefined) return;
+  if (change === undefined) return false;
   const title =
     change.url === undefined
       ? 'the heartbeat is turned off, and its URL is deleted'
       : 'the servers have the URL of the heartbeat';
   await report.step(title, async () => writeServerRecord(cluster.prefix, docker, heartbeatRecord, change));
+  return change.url !== undefined;
 }

@@ -27,6 +27,8 @@ export interface Run extends Declaration {
   readonly withLive: <T>(work: (live: Live) => Promise<T>) => Promise<T>;
   /** The status that was last found healthy. A step that may have disturbed the cluster clears it. */
   healthy?: ClusterView | undefined;
+  /** This pass has given the servers a new URL for the heartbeat. @default false */
+  hasNewUrl?: boolean;
 }
 
 export interface Step {

@@ -1,9 +1,12 @@
-/** The heartbeat with its real thresholds. Most of the time is waiting, so four stories run side by side. */
+/** The heartbeat with its real thresholds. Most of the time is waiting, so five stories run side by side. */
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { dayMs, firstIn, namesOf } from '../../../cluster/certificates.js';
 import { recordFile, volumeDirectory } from '../../../scripts/access/image/paths.js';
 import type { HeartbeatView } from '../../../scripts/access/view-details.js';
+import { readServerLines, serverLines, signerOf } from '../../../scripts/state/tls-state.js';
+import { issued } from '../../support/certificates.js';
 import { ClusterProject } from '../../support/cluster-project.js';
 import { removeObjectsWith } from '../../support/docker-objects.js';
 import { eventually } from '../../support/eventually.js';
@@ -24,6 +27,7 @@ const calling = ({ prefix }: ClusterProject, path: string) => ({
   [variableOf(prefix)]: receiver.url(path),
 });
 const lastLine = (text: string) => text.split('\n').at(-1);
+const arrived = '✓ the first call of the heartbeat has arrived';
 const inTurn = { concurrent: false };
 /** The deploys of all stories share the processors. */
 const patient = { deadline: 10 * minute };
@@ -31,6 +35,7 @@ const patient = { deadline: 10 * minute };
 let three: ClusterProject;
 let two: ClusterProject;
 let one: ClusterProject;
+let pooled: ClusterProject;
 let sites: TwoSites;
 /** The mount point of a server's small disk. */
 let mounted: string | undefined;
@@ -39,6 +44,7 @@ beforeAll(async () => {
   three = await ClusterProject.open({ backup: true }, '-three');
   two = await ClusterProject.open({ nodes: 2, backup: true }, '-two');
   one = await ClusterProject.open({ nodes: 1, backup: true }, '-one');
+  pooled = await ClusterProject.open({ nodes: 1, pooler: true, tls: true }, '-pool');
   sites = await TwoSites.undeployed({ nodes: 1 });
   await receiver.open();
 });
@@ -47,7 +53,7 @@ afterAll(async () => {
   await receiver.close();
   if (mounted !== undefined) await mustRun('umount', ['--lazy', mounted]);
   await removeObjectsWith(`name=${two.prefix}-copy`);
-  await Promise.all([three, two, one, sites].map(async (opened) => opened.close()));
+  await Promise.all([three, two, one, pooled, sites].map(async (opened) => opened.close()));
 });
 
 async function heartbeatOf(project: ClusterProject): Promise<HeartbeatView | undefined> {
@@ -101,6 +107,55 @@ describe('one server', { concurrent: true }, () => {
     await one.sql('primary', 'create table notes (); select pg_switch_wal()');
     await expectStop(one, path, since, 15 * minute, ['the primary is late in archiving its WAL']);
     await allow('u+w');
+    await receiver.next(path);
+  });
+});
+
+describe('one server with poolers and TLS', { concurrent: true }, () => {
+  const path = `/pool/${token}`;
+  const shortStatus = async () => {
+    const { status, output } = await pooled.run('node', ['scripts/run.mjs', 'status', '--short']);
+    expect(output).not.toContain(token);
+    return { status, output };
+  };
+
+  it('is deployed although its calls fail, and the deploy and the short status say so', inTurn, async () => {
+    const failed = 'warning: the first call of the heartbeat has failed: ';
+    // the receiver is not on the cluster's network yet
+    expect((await pooled.mustStart(calling(pooled, path), patient)).output).toContain(failed);
+    await receiver.join(pooled.prefix);
+    const { output } = await pooled.mustStart(calling(pooled, `/unknown/${token}`), patient);
+    const reason = 'the receiver answers "not found", with HTTP status 200';
+    expect(output).toContain(failed + reason);
+    expect(output).not.toContain(token);
+    const short = await shortStatus();
+    expect(short.output).toContain(`Warning: no call of the heartbeat arrives at present: ${reason}\n`);
+    expect(short.status).toBe(0);
+    expect((await pooled.mustStart(calling(pooled, path), patient)).output).toContain(arrived);
+  });
+
+  it('calls while its pools are idle, and stops while only the pool for reads reaches it', inTurn, async () => {
+    await receiver.next(path);
+    // its session stays open on the primary
+    await docker('pause', `${pooled.prefix}-rw`);
+    await expectStop(pooled, path, Date.now(), 2 * minute, ['no pooler for writes reaches the primary']);
+    const watches = "select application_name from pg_stat_activity where application_name ~ '^pgraft-watch' order by 1";
+    const look = async () => pooled.sql('primary', watches);
+    await eventually('both pools', look, (names) => names === 'pgraft-watch\npgraft-watch-reads', minute);
+    await docker('unpause', `${pooled.prefix}-rw`);
+    await receiver.next(path);
+  });
+
+  it('stops when its certificate has six days left, and calls again when start has renewed it', inTurn, async () => {
+    const server = pooled.container('primary');
+    const state = readServerLines(await docker('exec', server, 'pgraft-node', 'secret', 'tls')) ?? expect.unreachable();
+    const order = { prefix: pooled.prefix, names: namesOf(firstIn(state.certificate)), signer: signerOf(state) };
+    const input = serverLines({ ...state, ...(await issued({ ...order, now: Date.now() - 724 * dayMs })) });
+    await mustRun('docker', ['exec', '--interactive', server, 'pgraft-node', 'tls'], { input });
+    const isStopped = ({ output }: { output: string }) =>
+      output.includes('no call of the heartbeat arrives at present: the TLS certificate is about to expire');
+    await eventually('the calls to stop', shortStatus, isStopped, 2 * minute, 5_000);
+    await pooled.mustStart(calling(pooled, path), patient);
     await receiver.next(path);
   });
 });
@@ -220,7 +275,7 @@ describe('a standby cluster', { concurrent: true }, () => {
     await sites.mustDeploy('east', own('east'));
     // the plan is empty
     sites.app.env[own('east').heartbeat] = receiver.url(east);
-    expect(await sites.must('east', 'deploy')).toContain('the servers have the URL of the heartbeat');
+    expect(await sites.must('east', 'deploy')).toContain(arrived);
     await receiver.first(east);
 
     await followNotes(sites);

@@ -1,4 +1,7 @@
-/** A receiver of heartbeats, in a container that joins the clusters' networks. It never answers a path with `hangs`. */
+/**
+ * A receiver of heartbeats, in a container that joins the clusters' networks. It never answers a path with `hangs`, and
+ * answers one with `unknown` as the hosted Healthchecks answers a check that it does not know.
+ */
 import { removeObjectsWith } from '../../support/docker-objects.js';
 import { eventually, wide } from '../../support/eventually.js';
 import { ensureImage } from '../../support/image.js';
@@ -15,7 +18,7 @@ export interface Call {
 const program = `
   require('node:http').createServer(({ url, socket }, response) => {
     console.log(JSON.stringify({ at: Date.now(), path: url, from: socket.remoteAddress }));
-    if (!url.includes('hangs')) response.end('OK');
+    if (!url.includes('hangs')) response.end(url.includes('unknown') ? 'OK (not found)' : 'OK');
   }).listen(8080, '0.0.0.0', () => console.log('listens'));`;
 
 export class Receiver {

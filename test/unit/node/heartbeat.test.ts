@@ -1,10 +1,13 @@
 /** The heartbeat's rounds, with a played clock, curl and psql. test/cluster/heartbeat has the real ones. */
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { checkSettings } from '../../../cluster/settings/checks.js';
 import { readDuration } from '../../../cluster/settings/duration.js';
+import { dayMs, dueAt, firstIn } from '../../../cluster/certificates.js';
+import { issued } from '../../support/certificates.js';
 import { monitoringDirectory, readAlerts } from '../../support/monitoring-files.js';
 import { NodeShell, volume } from './node-shell.js';
 
@@ -18,11 +21,14 @@ beforeEach(() => {
     'curl',
     `cd "$PGRAFT_ROOT"; echo "$*" >>arguments; last="\${*: -1}"
      if [[ "$last" == http://* ]]; then last="\${last#http://}"; exec cat "metrics/\${last%/metrics}" 2>/dev/null; fi
-     cat >>calls; read -r status answer <receiver; printf %s "$answer"; exit "$status"`,
+     cat >>calls; read -r status code text <receiver; printf %b "$text$code"; exit "$status"`,
   );
-  node.program('psql', 'cd "$PGRAFT_ROOT"; if grep -q pgraft_archives; then cat sound; else cat archives; fi');
-  for (const [name, text] of Object.entries({ calls: '', receiver: '0 200\n', sound: '1\n', archives: '1\n' }))
-    node.write(name, text);
+  node.program(
+    'psql',
+    'cd "$PGRAFT_ROOT"; case "$(cat)" in *pgraft_archives*) cat sound ;; *pgraft-watch*) cat pool ;; *) cat archives ;; esac',
+  );
+  const files = { calls: '', receiver: '0 200 OK\n', sound: '1\n', archives: '1\n', pool: '1\n' };
+  for (const [name, text] of Object.entries(files)) node.write(name, text);
   record('heartbeat', { url });
 });
 afterEach(() => {
@@ -109,8 +115,8 @@ describe('the conditions', () => {
     const [, table = '', rest = ''] =
       /### When the calls stop([^]*)### What it does not cover([^]*?)\n## /.exec(guide) ?? [];
     const named = (text: string) => [...new Set(text.match(/Pgraft\w+/g))].sort();
-    // only a server that accepts writes makes calls
-    const ours = [...covered(), 'PgraftNoWrites'].sort();
+    // these two stop the calls at once
+    const ours = [...covered(), 'PgraftNoWrites', 'PgraftCertificateExpires'].sort();
     expect(named(table)).toEqual(ours);
     expect(named(rest)).toEqual([...alerts.keys()].filter((name) => !ours.includes(name)).sort());
   });
@@ -124,6 +130,7 @@ describe('a cluster that is well', () => {
     { nodes: 2 },
     { nodes: 3, reportReplicas: [3] },
     { backup: true },
+    { pooler: true },
     { hosts, healthPort: 8010 },
     standby,
   ])('gets a call from its first server every minute: %j', (settings) => {
@@ -148,6 +155,8 @@ describe('a fault', () => {
     ['pgraft-replica1 does not stream', { nodes: 5 }, edit('primary', '.*replica1.*', ''), 600],
     ['commits wait', { nodes: 2 }, edit('primary', '.*replica1.*', ''), 120],
     ['a failover is not safe', {}, edit('primary', 'safe 1', 'safe 0'), 120],
+    ['no pooler for writes reaches the primary', { pooler: true }, 'echo 0 >pool', 120],
+    ['no pooler for writes reaches the primary', { nodes: 1, pooler: true }, 'rm pool', 120],
     ['the disk of pgraft-replica2 has less than 10 % left', {}, edit('replica2', 'bytes 100$', 'bytes 99'), 300],
     ['the disk of pgraft-replica2 is not known', {}, edit('replica2', '.*volume.*', ''), 300],
     ['the primary is late in archiving its WAL', backup, 'echo 0 >archives', 300],
@@ -213,6 +222,105 @@ describe('a fault', () => {
   });
 });
 
+describe('poolers that do not reach the primary', () => {
+  beforeEach(() => {
+    node.write('pool', '0\n');
+  });
+
+  it.each([{}, { ...standby, pooler: true }])('are no fault in %j', (settings) => {
+    declare(settings);
+    expect(play([0, 120, 240]).calls).toEqual([0, 120, 240]);
+  });
+
+  it('get two minutes after a deploy has added them, and count no more once one has removed them', () => {
+    const declaration = `${volume}/cluster/records/declaration.json`;
+    declare({ pooler: true });
+    node.write('with', node.read(declaration));
+    declare();
+    node.write('without', node.read(declaration));
+    const steps = [0, `cp with ${declaration}`, 60, 120, `cp without ${declaration}`, 135];
+    expect(play(steps).calls).toEqual([0, 60, 135]);
+  });
+
+  it('get no more time through a failover', () => {
+    declare({ pooler: true });
+    const failover = `sed 's/replica1/primary/' ${metricsOf('primary')} >${metricsOf('replica1')}; ${edit('primary', 'writable 1', 'writable 0')}`;
+    expect(play([0, failover, 15, 'echo 1 >pool', 30], 'replica1').calls).toEqual([30]);
+  });
+});
+
+describe('a certificate', () => {
+  const [ofLeaf, ofAuthority] = ['the TLS certificate', 'a CA of the TLS certificate'].map(
+    (what) => `${what} is about to expire, or has expired`,
+  );
+  /** Its days in all, and those that are left. */
+  type Life = readonly [number, number];
+  const long: Life = [3_650, 1_000];
+
+  /** `openssl ca` is the one command that takes both dates in every version. @returns the PEM */
+  function sign(name: string, issuer: string, [life, left]: Life): string {
+    const [from = '', until = ''] = [left - life, left].map((days) =>
+      new Date(Date.now() + days * dayMs).toISOString().replaceAll(/[-:T]|\.\d+/g, ''),
+    );
+    node.write('ca/index', '');
+    node.write(
+      'ca/config',
+      `[ca]\ndefault_ca=own\n[own]\ndatabase=index\nnew_certs_dir=.\nserial=serial\ndefault_md=sha256\npolicy=any
+       [any]\ncommonName=supplied\n[added]\nbasicConstraints=CA:${String(name !== 'leaf')}\n`,
+    );
+    const script = `
+      [ -e $1.key ] || openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$1 -keyout $1.key -out $1.csr
+      if [ $1 = $2 ]; then signer=-selfsign; else signer="-cert $2.crt"; fi
+      openssl ca -batch -notext -rand_serial -config config -extensions added $signer -keyfile $2.key -startdate $3 -enddate $4 -in $1.csr -out $1.crt`;
+    execFileSync('sh', ['-ec', script, 'sh', name, issuer, from, until], { cwd: join(node.root, 'ca'), stdio: 'pipe' });
+    return node.read(`ca/${name}.crt`);
+  }
+
+  /** @returns the faults of a server that has these certificates */
+  function faultsWith(chain: string, authority: string, settings: object = { nodes: 1 }): string[] {
+    declare(settings);
+    node.write('chain', chain);
+    node.write(`${volume}/cluster/tls`, `authority=${Buffer.from(authority).toString('base64')}\n`);
+    const { calls, faults } = play(['mkdir -p "$configuration_dir"; cp chain "$certificate_file"', 0]);
+    expect(calls).toEqual(faults.length === 0 ? [0] : []);
+    return faults;
+  }
+
+  it.each<[Life, Life, Life, string | undefined]>([
+    [[730, 7.1], long, long, undefined],
+    [[730, 6.9], long, long, ofLeaf],
+    [[730, -1], long, long, ofLeaf],
+    [[6, 0.7], long, long, undefined],
+    [[6, 0.5], long, long, ofLeaf],
+    [[6, 0.7], [3_650, 7.1], [3_650, 7.1], undefined],
+    [[6, 0.7], [3_650, 6.9], long, ofAuthority],
+    [[90, 80], long, [3_650, 6.9], ofAuthority],
+  ])('with the days %j, from a CA with %j and a root with %j, gives the fault: %s', (leaf, middle, root, fault) => {
+    const authority = sign('root', 'root', root);
+    const intermediate = sign('middle', 'root', middle);
+    expect(faultsWith(sign('leaf', 'middle', leaf) + intermediate, authority)).toEqual([fault ?? []].flat());
+  });
+
+  it('is no fault if clients do not need it', () => {
+    const expired = sign('other', 'other', [3_650, -1]) + sign('root', 'root', [3_650, -1]);
+    const crossSigned = sign('root', 'other', [3_650, 1]);
+    const authority = expired + sign('root', 'root', long);
+    expect(faultsWith(sign('leaf', 'root', long) + crossSigned, authority)).toEqual([]);
+  });
+
+  it("of the cluster's own is due for renewal long before the calls stop, in a standby cluster too", async () => {
+    const aged = async (days: number) => issued({ now: Date.now() - days * dayMs });
+    const [due, late] = await Promise.all([aged(700), aged(724)]);
+    expect(dueAt(firstIn(due.certificate))).toBeLessThan(Date.now());
+    expect(faultsWith(due.key + due.certificate, due.authority)).toEqual([]);
+    expect(faultsWith(late.key + late.certificate, late.authority, standby)).toEqual([ofLeaf]);
+  });
+
+  it('that cannot be read is a fault', () => {
+    expect(faultsWith(sign('leaf', 'leaf', long), '')).toEqual([expect.stringContaining('cannot be read')]);
+  });
+});
+
 describe('the URL', () => {
   beforeEach(() => {
     declare({ nodes: 1 });
@@ -227,14 +335,29 @@ describe('the URL', () => {
   it.each([
     ['0 404', 'the receiver answers with HTTP status 404'],
     ['0 301', 'the receiver answers with HTTP status 301'],
+    ['0 200 OK (not found)', 'the receiver answers "not found", with HTTP status 200'],
+    [`63 200 \\0\\xff\\n<h1>Not Found</h1>\\n${url}`, 'the receiver answers "not found", with HTTP status 200'],
+    ['0 200 OK (rate limited)', 'the receiver answers "rate limited", with HTTP status 200'],
+    [`63 500 ${url}`, 'the receiver answers with HTTP status 500'],
     ['28 200', 'the receiver has not answered within 10 s'],
     ['56 000', "the call has failed with curl's exit status 56"],
   ])('is tried again in the next round after %s, which is no call', (answer, fault) => {
     node.write('receiver', `${answer}\n`);
-    const { calls, faults, report } = play([0, 15]);
+    const { calls, faults, report, log } = play([0, 15]);
     expect({ calls, faults }).toEqual({ calls: [0, 15], faults: [fault] });
     expect(report).not.toContain('called=');
+    expect(report).toContain('revision=1\ncaller=yes\nfailed=yes\n');
+    expect(log.trim().split('\n')).toEqual([expect.stringContaining(fault)]);
+    expect(log).not.toContain('example.com');
   });
+
+  it.each(['0 204', '0 200 {"ok":true}', '63 200 the beginning of a long page'])(
+    'counts as called after %s',
+    (answer) => {
+      node.write('receiver', `${answer}\n`);
+      expect(play([0, 15])).toMatchObject({ calls: [0], faults: [] });
+    },
+  );
 
   it('is called at once when it has changed, and no more when it is deleted', () => {
     const change = (to: string) => `echo '{"value":${to}}' >"$cluster_dir/records/heartbeat.json"`;

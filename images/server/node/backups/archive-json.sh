@@ -111,14 +111,14 @@ newest_backup_end() {
   read_json '.[0].backup[-1] | "\(.timestamp.stop // 0) \(.error == true)"'
 }
 
-# url_to_call: of the record `heartbeat`. Prints nothing if the heartbeat is off.
+# url_to_call: of the whole record `heartbeat`. Prints its revision and its URL, or nothing if the heartbeat is off.
 url_to_call() {
-  read_json '.url // empty'
+  read_json 'select(.value.url) | "\(.revision) \(.value.url)"'
 }
 
-# declared_servers: of the record `declaration`. Prints the number of voters and the backups' schedule or `off`, and then
-# a line for each server: its name, its container, where the others reach its health port, and whether it votes.
+# declared_servers: of the record `declaration`. Prints the numbers of voters and of poolers, and the backups' schedule or
+# `off`. A line for each server follows: its name, its container, where the others reach its health port, and whether it votes.
 declared_servers() {
-  read_json '.cluster | "\(.nodes | map(select(.reportReplica | not)) | length) \(.backup.schedule // "off")",
+  read_json '.cluster | "\(.nodes | map(select(.reportReplica | not)) | length) \(.poolers | length) \(.backup.schedule // "off")",
     (.nodes[] | "\(.name) \(.container) \(if .address then "\(.address):\(.healthPort)" else "\(.hostname):8008" end) \(.reportReplica | not)")'
 }

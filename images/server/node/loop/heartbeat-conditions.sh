@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 #
 # The conditions under which the heartbeat calls its URL (heartbeat.sh). Each is an alert of monitoring/alerts.yml, and a
-# test holds the numbers equal. What cannot be measured counts as a fault.
+# test holds the numbers equal. Only the certificates have another limit (heartbeat-certificates.sh). What cannot be
+# measured counts as a fault.
 #
 # A fault is tolerated only by a server that has seen the condition hold, and only for the alert's time from then on. So a
 # restart forgives nothing. The standbys watch too, so that a new primary knows for how long the former one has been gone.
@@ -11,6 +12,7 @@ declare -grA heartbeat_patience=(
   [PgraftServerDown]=120
   [PgraftServerNotServing]=600
   [PgraftFailoverUnsafe]=120
+  [PgraftPoolerCutOff]=120
   [PgraftDiskNearlyFull]=300
   [PgraftArchivingLate]=300
   [PgraftBackupFailed]=900
@@ -48,14 +50,14 @@ recall_faults() {
 # judge_cluster: sets the caller's `calling` to the name of the server that makes the calls, if there is one, and adds to
 # its `faults`.
 judge_cluster() {
-  local declared voters schedule name container value is_voter
+  local declared voters poolers schedule name container value is_voter
   local -a names=()
   local -A containers=() votes=() metrics=()
   if ! declared="$(record_of declaration | declared_servers 2>/dev/null)"; then
     faults+=('the record of the declared servers cannot be read; npm start writes it again')
     return
   fi
-  read -r voters schedule <<<"$declared"
+  read -r voters poolers schedule <<<"$declared"
   declared="${declared#*$'\n'}"
   while read -r name container _ is_voter; do
     names+=("$name") containers[$name]="$container" votes[$name]="$is_voter"
@@ -66,6 +68,7 @@ judge_cluster() {
   clock
   judge_servers
   if is_following; then judge_followers; else judge_members; fi
+  [[ "$calling" != "$PGRAFT_NAME" ]] || judge_certificates
 }
 
 # read_metrics: asks the servers of declared_servers at once, and prints lines such as `replica1.writable 0`. The port has
@@ -138,7 +141,24 @@ judge_members() {
   else
     judge PgraftFailoverUnsafe cluster $((confirming == voters)) 'commits wait, because the only standby does not confirm them'
   fi
-  [[ "$calling" != "$PGRAFT_NAME" ]] || judge_archive
+  [[ "$calling" == "$PGRAFT_NAME" ]] || return 0
+  judge_poolers
+  judge_archive
+}
+
+# Even an idle pool asks the primary a question every second (images/pooler/lookup/watch.c). The session alone proves
+# nothing, because it outlives a pooler that hangs or is cut off. Without track_activities the questions do not show, but
+# the pool also opens that session again every minute.
+readonly pool_is_here="
+  SELECT (count(*) > 0)::int FROM pg_stat_activity
+   WHERE usename = 'pgraft_pooler' AND application_name = 'pgraft-watch'
+     AND coalesce(state_change, backend_start + interval '60 s') > now() - interval '10 s'"
+
+# judge_poolers: without poolers the condition holds, so poolers that a deploy adds get their time.
+judge_poolers() {
+  local reached=1
+  ((poolers == 0)) || reached="$(local_query "$pool_is_here" 2>/dev/null)" || reached=0
+  judge PgraftPoolerCutOff cluster "$reached" 'no pooler for writes reaches the primary'
 }
 
 # judge_followers: a standby cluster has no primary, so its first server that follows makes the calls.

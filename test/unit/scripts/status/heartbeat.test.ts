@@ -2,14 +2,17 @@ import { expect, it } from 'vitest';
 import type { Sql, SqlRow } from '../../../../scripts/access/sql.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readHeartbeat } from '../../../../scripts/status/heartbeat.js';
+import { remarksOf } from '../../../../scripts/status/remarks.js';
+import { shortStatus } from '../../../../scripts/status/short-status.js';
 import { statusPage } from '../../../../scripts/status/status-page.js';
 import { healthyView } from '../fakes.js';
 
 const view = healthyView(2);
 const now = Date.parse(view.takenAt) / 1000;
+const headOf = (revision: number) => `{"name":"heartbeat","revision":${revision},"value":{`;
 const server = (...lines: string[]) => ({
   variable: 'PGRAFT_HEARTBEAT_URL',
-  hasRecord: true,
+  head: headOf(2),
   report: lines.length === 0 ? null : `${lines.join('\n')}\n`,
   now,
 });
@@ -23,7 +26,7 @@ async function read(primary: SqlRow, standby: SqlRow) {
 }
 
 it('the status has no heartbeat of servers that declare none, such as those of a release', async () => {
-  const released = { variable: null, hasRecord: false, report: null, now };
+  const released = { variable: null, head: null, report: null, now };
   expect(await read(released, released)).toBeUndefined();
   expect(statusPage(view)).not.toContain('Heartbeat');
 });
@@ -39,12 +42,27 @@ it("it shows the last call, also a former primary's, and the primary's faults, w
   expect(problemsOf({ ...view, heartbeat })).toEqual([]);
 });
 
+it('the short status says why no call arrives, and nothing of calls that do', async () => {
+  const viewWith = async (...lines: string[]) => ({
+    ...view,
+    heartbeat: await read(server(`checked=${now}`, 'caller=yes', ...lines), server()),
+  });
+  const stopped = await viewWith('fault=one', 'fault=two');
+  const remark = 'no call of the heartbeat arrives at present: one; two';
+  expect(remarksOf(stopped)).toEqual([...remarksOf(view), remark]);
+  expect(shortStatus(stopped)).toBe(shortStatus(view).replace('\n', `\nWarning: ${remark}\n`));
+  expect(shortStatus(await viewWith(`called=${now}`))).toBe(shortStatus(view));
+});
+
 it.each([
   [server(`checked=${now - 15}`, `called=${now - 15}`, 'caller=yes'), /^$/],
   [server(`checked=${now - 100}`, `called=${now - 100}`, 'caller=yes'), /has not reported a check/],
   [server(`checked=${now}`), /has not reported a check/],
   [server(), /has not reported a check/],
-  [{ ...server(), hasRecord: false }, /pgraft-primary has no URL/],
+  [{ ...server(), head: null }, /pgraft-primary has no URL/],
+  [server(`checked=${now}`, 'revision=2', `called=${now}`, 'caller=yes'), /^$/],
+  [server(`checked=${now}`, 'revision=1', `called=${now}`, 'caller=yes'), /has not reported a check/],
+  [{ ...server(`checked=${now}`, `called=${now}`, 'caller=yes'), head: headOf(1) }, /lacks the newest URL/],
 ])('it claims calls only on a recent word of the primary: %j', async (primary, reason) => {
   expect((await read(primary, server(`checked=${now}`)))?.stopped.join()).toMatch(reason);
 });

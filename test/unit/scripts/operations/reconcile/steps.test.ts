@@ -45,6 +45,8 @@ describe('a step follows what it depends on', () => {
     ['catalog', 'certificates', 'a certificate belongs to a role'],
     ['tls', 'authority', 'the volumes get the CA that the servers have'],
     ['catalog', 'credentials', 'a role that it creates has a new password'],
+    ['first backup', 'first call', 'the calls begin after it'],
+    ['preference', 'first call', 'a new primary calls only when it has archived'],
     ['restarts', 'preference', 'a restart moves the primary'],
     ['upgrade', 'preference', 'the new group has no preference'],
   ])('%s precedes %s: %s', async (first, second) => {
@@ -70,14 +72,14 @@ describe('a hook runs its own steps', () => {
   it.each([
     [
       'join',
-      'version declaration site heartbeat backups begin empty tls access architecture upgrade passwords restarts extensions certificates',
-      'version declaration site heartbeat access certificates',
+      'version declaration site backups begin empty tls access architecture upgrade passwords restarts extensions certificates',
+      'version declaration site access certificates',
     ],
     ['catalog', 'declaration access catalog certificates', 'declaration access certificates'],
     [
       'version',
-      'version declaration site records heartbeat begin empty access architecture extensions catalog takeover images first backup preference registry',
-      'version declaration site records heartbeat access takeover images registry',
+      'version declaration site records heartbeat begin empty access architecture extensions catalog takeover images first backup preference first call registry',
+      'version declaration site records heartbeat access takeover images first call registry',
     ],
     ['protect', 'protection', 'protection'],
     ['pooler', 'companions', ''],

@@ -4,6 +4,7 @@ import { doubtsOf } from '../../../../../cluster/settings/doubts.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { recordFile } from '../../../../../scripts/access/image/paths.js';
 import { messageOf } from '../../../../../scripts/lib/errors.js';
+import { systemClock } from '../../../../../scripts/lib/clock.js';
 import type { FakeSite } from '../../fake-site.js';
 import { backup, FakeWorld } from '../../fake-world.js';
 
@@ -96,4 +97,57 @@ describe("the servers' URL", () => {
       expect(urlsOf(site)).toEqual([url, url, url]);
     },
   );
+});
+
+describe('a deploy with a new URL', () => {
+  /** @param reportAt gives the lines of the servers' report at each look, from the revision of their record */
+  async function deploy(reportAt: (revision: number, look: number) => string) {
+    const world = new FakeWorld();
+    const site = world.addCluster('shop-db', { heartbeat, nodes: 1 });
+    let looks = 0;
+    site.rows.push([
+      /pgraft-node\.heartbeat/,
+      () => {
+        const head = site.server(1).files.get(recordFile('heartbeat')) ?? '';
+        const lines = reportAt((JSON.parse(head) as { revision: number }).revision, looks++);
+        return [{ variable: heartbeat, head, report: `checked=1\ncaller=yes\n${lines}\n`, now: 1 }];
+      },
+    ]);
+    vi.stubEnv(heartbeat, url);
+    await world.hook(site, 'version');
+    expect(world.notes.join()).not.toContain('secret-token');
+    // the fake clock takes ever longer steps
+    expect(systemClock.now()).toBeLessThan(60_000);
+    return { world, site, said: world.notes.filter((note) => !note.startsWith(' ')), looks };
+  }
+
+  it('says that the first call has arrived, and a later deploy does not wait for one', async () => {
+    const { world, site, said } = await deploy(
+      (revision, look) => `revision=${revision}\n${look === 0 ? 'fault=a failover is not safe' : 'called=1'}`,
+    );
+    expect(said).toEqual(['✓ the first call of the heartbeat has arrived']);
+    world.notes.length = 0;
+    await world.hook(site, 'version');
+    expect(world.notes).toEqual([]);
+  });
+
+  it('warns at once of a call that has failed', async () => {
+    const { said, looks } = await deploy((revision) => `revision=${revision}\nfailed=yes\nfault=404`);
+    expect(said).toEqual([expect.stringMatching(`^warning: the first call .* has failed: 404.* URL in ${heartbeat}`)]);
+    expect(looks).toBe(1);
+  });
+
+  it('says why no call is due', async () => {
+    const { said } = await deploy((revision) => `revision=${revision}\nfault=no backup`);
+    expect(said).toEqual([expect.stringContaining('warning: no call of the heartbeat is due yet: no backup.')]);
+  });
+
+  it.each<[string, (revision: number) => string]>([
+    ['a call of the former URL', (revision) => `revision=${revision - 1}\ncalled=1`],
+    ['a server of 0.4.0, which does not tell which URL it has called', () => 'called=1'],
+    ['a query that fails', () => expect.unreachable()],
+  ])('claims nothing, and does not fail, after %s', async (_, reportAt) => {
+    const { said } = await deploy(reportAt);
+    expect(said).toEqual([expect.stringContaining('warning: it is not known whether the first call')]);
+  });
 });
