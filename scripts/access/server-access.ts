@@ -67,7 +67,11 @@ async function ask(container: string, docker: Docker, end: AbortSignal): Promise
   const { ok, stdout, problem, code } = await attempt(readPart(docker, container, 'access', options));
   if (!ok && code !== 'unsupported') return `${container}: ${problem}`;
   const text = stdout.replace(/^closed\n/, '');
+  return { container, text, stored: storedAccessIn(text), isClosed: text !== stdout };
+}
+
+/** @param text the rules as they were sent to a server */
+export function storedAccessIn(text: string): StoredAccess | undefined {
   const json = /^policy=(.+)$/m.exec(text)?.[1];
-  const stored = json === undefined ? undefined : storedSchema.parse(JSON.parse(json));
-  return { container, text, stored, isClosed: text !== stdout };
+  return json === undefined ? undefined : storedSchema.parse(JSON.parse(json));
 }

@@ -55,7 +55,7 @@ export function passwordOf(key: string, role: string, verifier: string): string 
   return matchesPassword(verifier, password) ? password : undefined;
 }
 
-/** @param stored passwords of the superuser, and of roles that came with a restore under another name */
+/** @param stored passwords of the superuser, and of roles in a copy that a release before 0.5.0 has restored */
 export function findPassword(stored: readonly string[], role: string, verifier: string): string | undefined {
   for (const one of stored) {
     const password = passwordOf(one, role, verifier) ?? (matchesPassword(verifier, one) ? one : undefined);

@@ -8,7 +8,7 @@ import { loadSettings } from '../../cluster/settings/load.js';
 import { restoreRequest } from '../../cluster/settings/restore.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { backupsVolume } from '../../cluster/topology.js';
-import { placeFromApp, withAppSettings } from '../app/find-cluster.js';
+import { clusterInApp, placeFromApp, withAppSettings } from '../app/find-cluster.js';
 import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
 import { projectDirectory } from '../lib/paths.js';
@@ -27,10 +27,11 @@ import { changeCluster } from '../operations/entry/change-cluster.js';
 import { recoverFromDisaster } from '../operations/deploy/disaster-recovery.js';
 import { startCluster } from '../operations/deploy/start.js';
 import { showLines } from '../operations/deploy/deploy-lines.js';
-import { askStore, restoredText } from '../operations/backups/restore-data.js';
+import { restoredText } from '../operations/backups/restore-data.js';
 import { expectNoDrops } from '../operations/backups/restore-drops.js';
-import { expectRestorable, exportCommand, prepareRestore } from '../operations/backups/restore.js';
-import { inheritPasswords } from '../operations/passwords/inherit-passwords.js';
+import { assignmentsOf, expectRestorable, exportCommand, prepareRestore } from '../operations/backups/restore.js';
+import { takeFormerPasswords } from '../operations/backups/copy/former-passwords.js';
+import { jobsLines } from '../operations/backups/copy/jobs-text.js';
 import { paintFor } from '../status/format.js';
 import { withLive } from '../access/open.js';
 import { statusPage } from '../status/status-page.js';
@@ -40,6 +41,8 @@ interface Options {
   readonly as?: string;
   readonly database?: string;
   readonly into?: string;
+  readonly owner?: string;
+  readonly keepPasswords?: boolean;
   readonly from?: string;
   readonly allowPartial?: boolean;
   readonly restorePoint?: boolean;
@@ -55,11 +58,18 @@ export const command = openCommand('restore')
   )
   .option('--database <name>', 'restore only this database, into the running cluster')
   .option('--into <name>', 'with --database: the name of the new database that gets the restored data')
+  .option('--owner <role>', "with --database: the role that owns the new database, in place of the live one's owner")
   .addOption(
     new Option(
       '--as <prefix>',
       "restore a whole cluster under this name; give the cluster's own name if it has lost all its data",
-    ).conflicts(['database', 'into']),
+    ).conflicts(['database', 'into', 'owner']),
+  )
+  .addOption(
+    new Option(
+      '--keep-passwords',
+      "with --as: the copy keeps the original's passwords, for a move. Whoever controls it can log in to the original",
+    ).conflicts(['database', 'into', 'owner']),
   )
   .option('--from <archive>', `restore from this older archive; ${commandName('backups')} lists the archives`)
   .option('--allow-partial', 'if WAL is missing or damaged, restore what precedes it instead of failing')
@@ -69,16 +79,17 @@ export const command = openCommand('restore')
     `
 A time without a zone is local time.
 
-A cluster with a new name gets its own passwords, ports and backups, and its subscriptions are disabled. To run a
-command on it, set the variable PGRAFT_PREFIX to its name. A lost cluster that you restore under its own name has its
-declared ports and its passwords again. See docs/guide/disaster-recovery.md.
+A cluster with a new name is a copy. It gets its own passwords, ports and backups, and admits nobody whom the original
+would refuse. Its subscriptions and the jobs of pg_cron, TimescaleDB and pg_partman are off. To run a command on it, set
+the variable PGRAFT_PREFIX to its name. A lost cluster that you restore under its own name has its declared ports, its
+passwords and its jobs again. See docs/guide/disaster-recovery.md.
 
 Examples: ${commandName('restore', '--database')} shop --to "10 minutes ago" --into shop_before
           ${commandName('restore', '--to')} "2026-12-21 17:59:30" --as before-the-drop`,
   );
 
 export async function run(): Promise<number> {
-  const { to, from, allowPartial, restorePoint } = command.opts<Options>();
+  const { to, from, allowPartial, restorePoint, keepPasswords } = command.opts<Options>();
   const begun = performance.now();
   const as = destination();
   const moment = restorePoint ? parseRestorePoint(to) : parseRecoveryTarget(to);
@@ -95,17 +106,21 @@ export async function run(): Promise<number> {
   if (as === settings.prefix) return restoreInPlace(settings, moment, begun);
   // validate the new prefix before contacting any server
   loadSettings(projectDirectory, { ...process.env, PGRAFT_PREFIX: as });
+  const request = { moment, as, from, allowPartial, keepPasswords, ofApp: (await clusterInApp())?.settings, report };
   const prepared = await withCancellation(async ({ end }) =>
-    withLive(settings, async (live) => prepareRestore(live, settings, { moment, as, from, allowPartial, report, end })),
+    withLive(settings, async (live) => prepareRestore(live, settings, { ...request, end })),
   );
   report.note(restoredText(prepared.restored));
   const output = showLines(as, report.note.bind(report));
-  const view = await startCluster(prepared.settings, { report, output, isRestored: true });
-  await withLive(prepared.settings, async (live) => {
-    const source = { prefix: settings.prefix, server: prepared.server };
-    await inheritPasswords(live, async () => askStore('list-passwords', prepared.archive, source, live.docker), report);
-  });
-  console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
+  const { kept, jobs } = prepared;
+  try {
+    const view = await startCluster(prepared.settings, { report, output, isRestored: true });
+    if (kept) await withLive(prepared.settings, async (live) => takeFormerPasswords(live, kept, report));
+    console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
+  } finally {
+    // also after a failure, because the start that resumes the deploy does not know which jobs were on
+    for (const line of jobsLines(jobs, assignmentsOf({ PGRAFT_PREFIX: as, ...placeFromApp() }))) console.log(line);
+  }
   console.log(
     `Cluster ${as} is ready after ${prettyMs(performance.now() - begun)}. Commands find it after: ${exportCommand({ ...prepared.variables, ...placeFromApp() })}\n` +
       `Connect with: psql "${commandOutput('url')}". ${commandName('destroy')} removes it${backupsLeft(prepared.settings)}.`,
@@ -115,14 +130,14 @@ export async function run(): Promise<number> {
 
 /** The prefix of a cluster, or the names of a database and its copy. @throws UserError */
 function destination(): string | Names {
-  const { as, database, into } = command.opts<Options>();
+  const { as, database, into, owner } = command.opts<Options>();
   if (as !== undefined) return as;
   if (database === undefined || into === undefined)
     throw new UserError(
       `give --database <name> and --into <name> for one database, or --as <prefix> for a cluster; see ${commandName('restore', '--help')}`,
     );
-  expectNames({ database, into });
-  return { database, into };
+  expectNames({ database, into, owner });
+  return { database, into, owner };
 }
 
 async function restoreOneDatabase(

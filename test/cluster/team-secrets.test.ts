@@ -1,7 +1,7 @@
 /** Passwords and the Raft key in a user's own stack, with a secrets.json that is current, outdated or missing. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { generateSecrets, readSecrets, type Secrets } from '../../scripts/state/secrets.js';
+import { generateSecrets, readSecrets } from '../../scripts/state/secrets.js';
 import { outcomeOf } from '../support/declared-roles.js';
 import { emptyVolumeOf, removeObjectsWith } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
@@ -172,7 +172,7 @@ it(
 );
 
 it(
-  "knows the roles' passwords in a restored copy, which does not get the superuser's",
+  "knows the roles' passwords in a copy that keeps them, although the superuser's was rotated since",
   { timeout: 10 * minutes },
   async () => {
     const copy = `${app.prefix}-copy`;
@@ -184,16 +184,15 @@ it(
     };
     const env = { ...app.env, ...ports, PGRAFT_NODES: '1', PGRAFT_PREFIX: app.prefix };
     const program = 'node_modules/pgraft-cluster/pgraft_cluster.mjs';
-    const restored = await run('node', [program, 'restore', '--to', 'latest', '--as', copy], {
+    const restored = await run('node', [program, 'restore', '--to', 'latest', '--as', copy, '--keep-passwords'], {
       cwd: app.directory,
       env,
     });
     expect(restored.status, restored.output).toBe(0);
     const { stdout, output } = await app.command(['url', '--role', 'shop'], copy);
     expect(await outcomeOf(stdout.trim(), 'select current_user'), output).toBe('shop');
-    const record = await docker('exec', `${copy}-primary`, 'cat', 'cluster/records/passwords.json');
-    for (const { superuser_password } of [cached(), JSON.parse(outdated) as Secrets])
-      expect(record).not.toContain(superuser_password);
+    const passwordIn = (text: string) => /shop:([^@]+)@/.exec(text)?.[1];
+    expect(passwordIn(stdout)).toBe(passwordIn(shopUrl));
     await removeObjectsWith(`name=${copy}`);
   },
 );

@@ -106,6 +106,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: [
       'cluster/backups',
       'cluster/disaster',
+      'cluster/harmless-copy',
       'cluster/last-wal',
       'cluster/lost-archive',
       'cluster/restore-database',

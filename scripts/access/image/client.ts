@@ -11,6 +11,7 @@ export type NodeCommand =
   | readonly ['backups' | 'backup-settings' | 'try-backups' | 'verify-archive' | 'store-passwords' | 'keep-passwords']
   | readonly ['keep-recovery-files']
   | readonly ['access', 'set' | 'close']
+  | readonly ['finish-copy', 'new-passwords' | 'keep-passwords']
   | readonly ['fence', 'lift']
   | readonly ['follow', 'set' | 'poll' | 'status']
   | readonly ['takeover', 'measure' | 'status']

@@ -29,7 +29,7 @@ export interface RestoreDataOptions {
   readonly archived?: number | undefined;
   /** Accepts data that ends before WAL that is missing or damaged. @default false */
   readonly allowPartial?: boolean | undefined;
-  /** The data is for a copy under another name, which has lost no slot. @default false */
+  /** The data is for a copy under another name, which has lost no slot, and is held back for makeHarmless(). @default false */
   readonly isCopy?: boolean;
   /** What to do if the archive lacks commits. @default - that of the command restore, or of a rehearsal without a volume */
   readonly shortfallFix?: string | undefined;

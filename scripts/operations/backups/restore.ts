@@ -33,7 +33,7 @@ import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { RecoveryTarget } from './recovery-target.js';
 import type { Report } from '../../lib/report.js';
 import { singleQuoted } from '../../lib/single-quoted.js';
-import { removeSecrets, secretsPath } from '../../state/secrets.js';
+import { removeSecrets, secretsPath, writeSecrets, type Secrets } from '../../state/secrets.js';
 import { momentText } from '../../status/backup-lines.js';
 import { readBackups, restorableRanges } from '../../status/backups.js';
 import type { Live } from '../../access/open.js';
@@ -41,10 +41,14 @@ import { readSiteIfKnown } from '../../access/site.js';
 import { readCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
 import { findArchive } from './backup-settings.js';
+import { makeHarmless } from './copy/make-harmless.js';
+import { readOriginal } from './copy/original.js';
+import type { StoppedJobs } from './copy/stop-jobs.js';
+import { removeTemporaryServer, withTemporaryServer } from './database/temporary-server.js';
 import { buildImage } from '../machines/build-image.js';
 import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { refuseWithoutKey } from './missing-key.js';
-import { restoreData, type RestoredData } from './restore-data.js';
+import { askStore, restoreData, type RestoredData } from './restore-data.js';
 import { selectArchive } from './select-archive.js';
 import type { ReadStore } from './store-files.js';
 import { objectsOf } from '../shared/labelled-objects.js';
@@ -65,11 +69,19 @@ export interface RestoreOptions {
   readonly end: AbortSignal;
 }
 
+interface CopyOptions extends RestoreOptions {
+  /** Clients log in to the copy with the passwords of the original. @default false */
+  readonly keepPasswords?: boolean | undefined;
+  /** What the user's app declares of the original. @default - there is no app, or it fails */
+  readonly ofApp?: ClusterSettings | undefined;
+}
+
 export interface PreparedRestore {
   readonly settings: ClusterSettings;
   readonly restored: RestoredData;
-  readonly archive: Archive;
-  readonly server: HookCluster['server'];
+  readonly jobs: readonly StoppedJobs[];
+  /** The passwords in the archive. @default - the copy has new ones */
+  readonly kept?: readonly string[] | undefined;
   /** Environment variables that point commands at the new cluster, overriding those of this shell. */
   readonly variables: Readonly<Record<string, string>>;
 }
@@ -85,7 +97,7 @@ const limit = 30_000;
 export async function prepareRestore(
   live: Live,
   settings: ClusterSettings,
-  { moment, as, from, allowPartial, report, end }: RestoreOptions,
+  { moment, as, from, allowPartial, keepPasswords, ofApp, report, end }: CopyOptions,
 ): Promise<PreparedRestore> {
   const { prefix } = settings;
   const present = await objectsOf(as);
@@ -134,10 +146,26 @@ export async function prepareRestore(
   if (settings.hosts !== undefined && !isGiven(projectDirectory, 'protectData'))
     rememberSettings(as, { protectData: false });
   changeRecord(as, { unfinished: true, restore: undefined, hosts: settings.hosts });
+  const saved = { secrets: false };
+  const save = (changes: Partial<ClusterSettings>, secrets: Secrets) => {
+    rememberSettings(as, changes);
+    for (const [key, value] of Object.entries(changes)) {
+      const name = variableOf(key as keyof typeof changes);
+      const text = Array.isArray(value) ? value.join(',') : JSON.stringify(value);
+      if (process.env[name]) process.env[name] = variables[name] = text;
+    }
+    // only now: until the restore has succeeded, the passwords of a lost cluster of that name may still be needed
+    saved.secrets = true;
+    removeSecrets(secretsPath(as));
+    writeSecrets(secretsPath(as), secrets);
+  };
   try {
     const wanted = load();
     reuseS3Keys(archive, wanted);
     const server = await buildServer(wanted, report);
+    const readStored = once(async () => askStore('list-passwords', archive, { prefix, server, end }, live.docker));
+    const original = await readOriginal(live, { settings, ofApp, readStored });
+    const kept = keepPasswords === true ? await readStored() : undefined;
     await engine.createVolume(volume, `${clusterLabel}=${as}`);
     const restored = await restoreData({
       archive,
@@ -151,11 +179,19 @@ export async function prepareRestore(
       report,
       end,
     });
-    // only now: until the restore has succeeded, the lost cluster's passwords may still be needed
-    removeSecrets(secretsPath(as));
-    return { settings: wanted, restored, archive, server, variables };
+    // without libraries: the data may be of a version of an extension that the image no longer has
+    const isolated = { volume, server: { ...server, environment: [] }, end };
+    const jobs = await report.step(
+      `the copy has ${kept ? "the original's" : 'new'} passwords, and runs no job`,
+      async () =>
+        withTemporaryServer(engine, isolated, async (session) =>
+          makeHarmless(session, { original, settings: wanted, kept, save, report }),
+        ),
+    );
+    return { settings: load(), restored, jobs, kept, variables };
   } catch (error) {
     await discardVolume(volume, engine, report);
+    if (saved.secrets) removeSecrets(secretsPath(as));
     forgetRecord(as);
     forgetSettings(as);
     throw error;
@@ -180,9 +216,10 @@ export async function prepareArchive(
 
 /** The error of the restore is the one to report, so a failure here is only a warning. */
 async function discardVolume(volume: string, engine: Engine, report: Report): Promise<void> {
-  const problem = await engine
-    .remove('volume', [volume], { force: true })
-    .then((outcome) => outcome.problem, messageOf);
+  const remove = async () => {
+    if (await engine.hasVolume(volume)) await removeTemporaryServer(engine, volume);
+  };
+  const problem = await remove().then(() => '', messageOf);
   if (problem !== '')
     report.note(
       `warning: volume ${volume} may be left with a part of the data (${problem}); run ${dockerOn(engine)} volume rm ${volume}`,
@@ -238,9 +275,15 @@ export async function chooseArchive(
 
 /** The shell command that sets `variables`. Some values are JSON. */
 export function exportCommand(variables: PreparedRestore['variables']): string {
+  return `export ${assignmentsOf(variables)}`;
+}
+
+/** Sets `variables` for the shell command that follows. */
+export function assignmentsOf(variables: PreparedRestore['variables']): string {
   const quoted = (value: string) => (/^[\w-]+$/.test(value) ? value : singleQuoted(value));
-  const assignments = Object.entries(variables).map(([name, value]) => `${name}=${quoted(value)}`);
-  return `export ${assignments.join(' ')}`;
+  return Object.entries(variables)
+    .map(([name, value]) => `${name}=${quoted(value)}`)
+    .join(' ');
 }
 
 export function expectRestorable(moment: RecoveryTarget, now: number): void {

@@ -87,14 +87,23 @@ export async function keepPasswords(
 ): Promise<Secrets> {
   const outcome = await runIn(docker, container, ofNode('keep-passwords'), { deadline: deadlines.verifiers });
   const lines = required(outcome, `${container}, pgraft-node keep-passwords`, 'run this again').split('\n');
+  const verifierOf = (role: string) => lines.find((line) => line.startsWith(`${role}\t`))?.slice(role.length + 1) ?? '';
+  return withFittingPasswords(verifierOf, { secrets, stored }, report);
+}
+
+/** The result of keepPasswords() for data with these verifiers. */
+export function withFittingPasswords(
+  verifierOf: (role: string) => string,
+  { secrets, stored }: { readonly secrets: Secrets; readonly stored: readonly string[] },
+  report: Report,
+): Secrets {
   const candidates = [
     ...stored.filter((line) => !isAuthorityLine(line)),
     secrets.application_password,
     secrets.superuser_password,
   ];
   const passwordOf = (role: string) => {
-    const verifier = lines.find((line) => line.startsWith(`${role}\t`))?.slice(role.length + 1) ?? '';
-    const password = candidates.find((candidate) => fitsVerifier(candidate, verifier));
+    const password = candidates.find((candidate) => fitsVerifier(candidate, verifierOf(role)));
     if (password === undefined)
       report.note(`warning: the archive does not have the password of role ${role}; that password stays valid`);
     return password;

@@ -4,7 +4,11 @@ import { readArchitectureChange } from '../../../scripts/access/architecture.js'
 import { openDocker } from '../../../scripts/access/docker.js';
 import { localEngine } from '../../../scripts/access/engines.js';
 import { noCancellation } from '../../../scripts/lib/cancellation.js';
-import { findOwner, readDestination } from '../../../scripts/operations/backups/database/destination.js';
+import {
+  findGivenOwner,
+  findOwner,
+  readDestination,
+} from '../../../scripts/operations/backups/database/destination.js';
 import { dumpDatabase, findFormerDatabase, type Dump } from '../../../scripts/operations/backups/database/dump.js';
 import { dropUnfinishedCopies, loadCopy } from '../../../scripts/operations/backups/database/load.js';
 import type { TemporaryServer } from '../../../scripts/operations/backups/database/temporary-server.js';
@@ -272,6 +276,36 @@ describe('a copy', () => {
       'FUNCTION public custom()',
       'FUNCTION public quiet()',
     ]);
+  });
+
+  it("belongs to the role of --owner, which has the former owner's grants and policies", async () => {
+    await sql(primary, 'postgres', 'create database handed_over owner shop');
+    await make(
+      'handed_over',
+      `create schema extensions; create extension pg_trgm schema extensions; grant usage on schema extensions to shop;
+       set role shop; create table orders as select 'tea' as item; grant select on orders to analyst;
+       select lo_from_bytea(7, 'large');
+       create policy own on orders to shop using (true); alter table orders enable row level security, force row level security`,
+    );
+    const destination = await readDestination(primary, 'review');
+    await expect(findGivenOwner(primary, destination, 'clerk')).rejects.toThrow('none of them can log in');
+    const owner = await findGivenOwner(primary, destination, 'web');
+    const dump = await dumpDatabase(source, await findFormerDatabase(source, 'handed_over'), destination, 'web');
+    // the other cases share this source
+    await sql(
+      source,
+      'postgres',
+      'alter role web rename to was; alter role shop rename to web; alter role was rename to shop',
+    );
+    expect(await loadCopy({ dump, source, primary, owner, into: 'review' })).toEqual([]);
+    const asOwner = "set role web; select extensions.similarity(item, 'tea'), lo_get(7) = 'large' from orders";
+    expect(await sql(primary, 'review', asOwner)).toBe('1|t');
+    const acl =
+      "select relowner::regrole, has_table_privilege('analyst', oid, 'select') from pg_class where relname = 'orders'";
+    expect(await sql(primary, 'review', acl)).toBe('web|t');
+    const owners =
+      "select datdba::regrole from pg_database where datname in ('handed_over', 'review') order by datname";
+    expect(await sql(primary, 'postgres', owners)).toBe('shop\nweb');
   });
 
   it('is computed with the settings of the database', async () => {

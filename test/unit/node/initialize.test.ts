@@ -29,3 +29,18 @@ it.each([
   expect(node.call(`${keep}\nset_new_passwords`).status).toBe(0);
   expect([...node.read('statements').matchAll(/ALTER ROLE (\w+)/g)].map(([, role]) => role)).toEqual(roles);
 });
+
+it('takes the data of a copy only after finish-copy, which replaces the access rules of its backup', () => {
+  node.configure();
+  for (const program of ['initdb', 'pg_ctl']) node.program(program, 'true');
+  node.call('mkdir -p "$restored_dir"; echo old >"$restored_dir/pgraft_access"; touch "$unfinished_copy_file"');
+  const refusal = 'the restore of this copy was interrupted';
+  expect(node.command(['initialize']).stderr).toContain(refusal);
+  const rule = 'hba=host all,replication all all reject\n';
+  expect(node.command(['finish-copy', 'new-passwords'], rule).stderr).toContain('the access rules are not whole');
+  expect(node.command(['initialize']).stderr).toContain(refusal);
+  expect(node.command(['finish-copy', 'new-passwords'], `${rule}end\n`).status).toBe(0);
+  expect(node.call('intact_access "$restored_dir/pgraft_access"').stdout).toBe(`${rule}end\n`);
+  expect(node.has(`${volume}/cluster/keep_passwords`)).toBe(false);
+  expect(node.command(['initialize']).status).toBe(0);
+});

@@ -5,7 +5,7 @@
 # command_restore: reads the settings of read_store and these from standard input (docs/internals/interfaces.md has the output):
 #   to        latest, `time <time>`, `name <restore point>` or `backup <name>`
 #   check     yes: the data is verified and discarded
-#   beside    yes: the data is for a copy beside the original cluster
+#   beside    yes: the data is for a copy beside the original cluster, and no server takes it before command_finish_copy
 #   partial   yes: a replay that stops short is accepted
 #   archived  the time of a commit that the primary has archived, in milliseconds since the epoch
 command_restore() {
@@ -27,6 +27,10 @@ command_restore() {
   ! has_data || fail "there is data in $data_dir already; restore into an empty volume"
   [[ ! -s "$request_file" ]] || fail "this server is getting its data already; deploy again"
   make_private_directory "$version_dir" "$restore_dir/store"
+  if [[ "$beside" == yes ]]; then
+    make_private_directory "$cluster_dir"
+    durable_write "$unfinished_copy_file" $'yes\n'
+  fi
   write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
   expect_store "$restore_dir/store"
   info="$(archive_info --config-include-path="$restore_dir/store")"
@@ -69,6 +73,22 @@ command_serve_restored() {
       fail "PostgreSQL does not start with max_locks_per_transaction = $locks, which the dump needs: $(restore_error)"
     printf 'container=%s\n' "$HOSTNAME"
   done
+}
+
+# command_finish_copy <new-passwords|keep-passwords>: beside command_serve_restored, once the logins and jobs of a copy are
+# changed. Gives the data the access rules on standard input, which may be empty, and releases it for initialize.
+command_finish_copy() {
+  local text
+  [[ "$1" == @(new|keep)-passwords ]] || fail "'$1' is nothing that finish-copy does; use new-passwords or keep-passwords"
+  [[ -e "$unfinished_copy_file" && -d "$restored_dir" ]] || fail "there is no unfinished copy in $version_dir; restore it first"
+  text="$(cat)"
+  [[ -z "$text" ]] || text="$(access_input <<<"$text")"
+  pg_ctl stop --silent --mode fast --timeout 600 --pgdata "$restored_dir" || fail "PostgreSQL did not shut down: $(restore_error)"
+  rm -f "$restored_dir/postmaster.opts" "$restored_dir/${access_copy_file##*/}"
+  [[ -z "$text" ]] || durable_write "$restored_dir/${access_copy_file##*/}" "$(cksum <<<"$text")"$'\n'"$text"$'\n'
+  initdb --sync-only --pgdata "$restored_dir" >/dev/null || fail "fsync of the restored data failed; look at the volume's disk"
+  [[ "$1" == new-passwords ]] || durable_write "$keep_passwords_file" $'yes\n'
+  durable_remove "$unfinished_copy_file"
 }
 
 # is_target_missed: the archive ended before the recovery target.

@@ -3,6 +3,8 @@
 # Creates the cluster's first data. The bootstrap requests this once, on one server, when no server has data.
 
 command_initialize() {
+  [[ ! -e "$unfinished_copy_file" ]] ||
+    fail "the restore of this copy was interrupted, and its data may have the passwords and jobs of the original; destroy the copy, then restore it again"
   request initialize
 }
 

@@ -33,6 +33,7 @@ tls_file="$cluster_dir/tls"
 access_file="$cluster_dir/access"
 access_copy_file="$data_dir/pgraft_access"
 checksums_file="$cluster_dir/checks"
+unfinished_copy_file="$cluster_dir/unfinished_copy" # the restored data still has the logins and jobs of its original
 keep_passwords_file="$cluster_dir/keep_passwords" # of the restored data
 sizing_file="$cluster_dir/sizing"                 # what the first deploy found (sizing.sh)
 lower_file="$cluster_dir/lower"

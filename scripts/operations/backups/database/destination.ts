@@ -1,7 +1,7 @@
 /** What the running cluster must be like to take a copy. It changes nothing. */
 import { commandName } from '../../../../base/commands.mjs';
 import { shownName } from '../../../../cluster/catalog.js';
-import { nameMistake } from '../../../../cluster/settings/catalog.js';
+import { isClusterRole, nameMistake } from '../../../../cluster/settings/catalog.js';
 import { escapeLiteral as literal } from '../../../access/sql.js';
 import { cut } from '../../../lib/command-line.js';
 import { UserError } from '../../../lib/errors.js';
@@ -13,6 +13,8 @@ import { readRows, type Session } from '../../../access/programs.js';
 export interface Names {
   readonly database: string;
   readonly into: string;
+  /** The role that gets the copy. @default - the owner of `database` */
+  readonly owner?: string | undefined;
 }
 
 export interface Destination {
@@ -40,11 +42,15 @@ const destinationSql = `
          exists (select from pg_hba_file_rules where 'map=pgraft_restore' = any (options)) as "takesCopies"`;
 
 /** @throws UserError */
-export function expectNames({ database, into }: Names): void {
+export function expectNames({ database, into, owner }: Names): void {
   for (const [option, name] of Object.entries({ '--database': database, '--into': into })) {
     const mistake = temporaryName.test(name) ? 'unfinished copies have such names; choose another' : nameMistake(name);
     if (mistake !== undefined) throw new UserError(`${option} ${shownName(cut(name))}: ${mistake}`);
   }
+  if (owner === undefined) return;
+  const isReserved = isClusterRole(owner) || owner.startsWith('pg_');
+  const mistake = isReserved ? 'that role belongs to the cluster or to PostgreSQL; choose another' : nameMistake(owner);
+  if (mistake !== undefined) throw new UserError(`--owner ${shownName(cut(owner))}: ${mistake}`);
 }
 
 /** @throws UserError when the cluster cannot take a copy of that name */
@@ -62,8 +68,18 @@ export async function readDestination(primary: Session, into: string): Promise<D
   return destination;
 }
 
-/** @throws UserError when the copy could not be loaded with the rights of that role */
-export async function findOwner(primary: Session, database: string, name: string): Promise<Owner> {
+/** The role that `--owner` names. @throws UserError when there is none, or the copy could not be loaded with its rights */
+export async function findGivenOwner(primary: Session, { roles }: Destination, name: string): Promise<Owner> {
+  const option = `--owner ${shownName(name)}`;
+  if (!roles.includes(name)) throw new UserError(`${option}: there is no such role; declare it in roles, and deploy`);
+  const owner = await tryFindOwner(primary, name);
+  if (owner !== undefined) return owner;
+  throw new UserError(
+    `${option}: the copy has to be loaded by that role or by an inheriting member of it, and none of them can log in without being a superuser; choose a role that can log in and is not a superuser`,
+  );
+}
+
+async function tryFindOwner(primary: Session, name: string): Promise<Owner | undefined> {
   // of the members, the one that has the fewest other rights
   const [login] = await readRows<{ login: string }>(
     primary,
@@ -75,9 +91,15 @@ export async function findOwner(primary: Session, database: string, name: string
                (select count(*) from pg_roles g where pg_has_role(r.oid, g.oid, 'member')), r.rolname
       limit 1`,
   );
-  if (login !== undefined) return { name, ...login };
+  return login && { name, ...login };
+}
+
+/** @throws UserError when the copy could not be loaded with the rights of that role */
+export async function findOwner(primary: Session, database: string, name: string): Promise<Owner> {
+  const owner = await tryFindOwner(primary, name);
+  if (owner !== undefined) return owner;
   throw new UserError(
     `--database ${shownName(database)}: the copy has to be loaded by the database's owner, ${shownName(name)}, or by an inheriting member of that role, and none of them can log in without being a superuser; ` +
-      `declare an owner that can log in and is not a superuser, or restore the whole cluster with ${commandName('restore', '--as')}`,
+      `declare an owner that can log in and is not a superuser, or name one with --owner, or restore the whole cluster with ${commandName('restore', '--as')}`,
   );
 }

@@ -137,11 +137,16 @@ export async function findFormerDatabase(server: Session, name: string): Promise
   );
 }
 
-/** @param cluster as it is now, with all its roles @throws UserError; InterruptedError */
+/**
+ * @param cluster as it is now, with all its roles
+ * @param newOwner gets the grants and policies of the database's owner
+ * @throws UserError; InterruptedError
+ */
 export async function dumpDatabase(
   server: TemporaryServer,
   database: FormerDatabase,
   cluster: { readonly roles: readonly string[]; readonly searchPath: string; readonly lockTable: LockTable },
+  newOwner?: string,
 ): Promise<Dump> {
   const { roles, searchPath, lockTable } = cluster;
   const session = { ...server, database: database.name };
@@ -155,9 +160,11 @@ export async function dumpDatabase(
   const [contents] = await readRows<Contents>(session, contentsSql);
   if (contents === undefined) throw new Error('the contents of the database were not read');
   const counts = await countRows(session);
-  const policies = await readRows<{ text: string }>(session, orphanedPoliciesSql(roles));
   const settings = await readRows<{ text: string }>(session, rolesSettingsSql);
   const pinned = await pinFunctions(session, searchPath);
+  if (newOwner !== undefined && newOwner !== database.owner)
+    await runSql(server, swapNamesSql(database.owner, newOwner));
+  const policies = await readRows<{ text: string }>(session, orphanedPoliciesSql(roles));
   await runSql(
     session,
     `drop extension if exists pg_cron cascade; ${stopJobsSql('postgres')}; ${forgetRolesSql(roles)}`,
@@ -183,6 +190,16 @@ export async function dumpDatabase(
     ...settings.map(({ text }) => text),
   ];
   return { database, contents, counts, plan: { ...plan, leftOut }, pinned, unrefreshed, file };
+}
+
+/** The dump then names `owner` wherever it would name `former`. A superuser needs no grants, and so has none to pass on. */
+function swapNamesSql(former: string, owner: string): string {
+  return `
+    select format('alter role %I rename to %I', old, new)
+      from (values (1, ${literal(owner)}, 'pgraft_swapped'), (2, ${literal(former)}, ${literal(owner)}), (3, 'pgraft_swapped', ${literal(former)})) steps (step, old, new)
+     where exists (select from pg_roles where rolname = ${literal(former)} and not rolsuper and rolname !~ '^pg_')
+       and (step = 2 or exists (select from pg_roles where rolname = ${literal(owner)}))
+     order by step \\gexec`;
 }
 
 const rolesSettingsSql = `

@@ -13,7 +13,7 @@ import { settingsToRead } from '../../../state/archive-packages.js';
 import { readBackupsOf } from '../make-backup.js';
 import { restoreData, restoredText } from '../restore-data.js';
 import { buildServer, prepareArchive, type RestoreOptions } from '../restore.js';
-import { findOwner, readDestination, type Names } from './destination.js';
+import { findGivenOwner, findOwner, readDestination, type Names } from './destination.js';
 import { dumpDatabase, findFormerDatabase, type Dump } from './dump.js';
 import { dropUnfinishedCopies, loadCopy } from './load.js';
 import type { Session } from '../../../access/programs.js';
@@ -36,7 +36,7 @@ export interface RestoredDatabase {
 export async function restoreDatabase(
   live: Live,
   settings: ClusterSettings,
-  { database, into, moment, from, allowPartial, report, end }: Names & Omit<RestoreOptions, 'as'>,
+  { database, into, owner: given, moment, from, allowPartial, report, end }: Names & Omit<RestoreOptions, 'as'>,
 ): Promise<RestoredDatabase> {
   const { prefix, docker } = live;
   const [engine] = docker.engines;
@@ -44,7 +44,10 @@ export async function restoreDatabase(
   const destination = await readDestination(primary, into);
   const { databases, wal } = destination;
   const current = databases.find(({ name }) => name === database);
-  const liveOwner = current && (await findOwner(primary, database, current.owner));
+  const knownOwner =
+    given === undefined
+      ? current && (await findOwner(primary, database, current.owner))
+      : await findGivenOwner(primary, destination, given);
   if (current === undefined) report.note(`there is no database ${shownName(database)} now; the backup may have it`);
   const { archive, archived } = await prepareArchive(live, settings, { moment, from, allowPartial, report, end });
 
@@ -63,10 +66,10 @@ export async function restoreDatabase(
 
   const copy = async (source: TemporaryServer) => {
     const former = await findFormerDatabase(source, database);
-    const owner = liveOwner ?? (await findOwner(primary, database, former.owner));
+    const owner = knownOwner ?? (await findOwner(primary, database, former.owner));
     await expectRoom(docker, servers, { database: former.bytes, wal, temporary: former.bytes });
     const dump = await report.step(`${shownName(database)} is dumped`, async () =>
-      explained(dumpDatabase(source, former, destination)),
+      explained(dumpDatabase(source, former, destination, given)),
     );
     const warnings = await report.step(`${shownName(into)} is loaded and has every row`, async () =>
       explained(loadCopy({ dump, source, primary: (await findServers(live, end)).primary, owner, into })),
