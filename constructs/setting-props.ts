@@ -252,7 +252,7 @@ export interface PgraftBackup {
   /**
    * Limit of the WAL queue while the backup store is unavailable, in MiB. Beyond it WAL is dropped, which leaves a gap
    * in the archive until the next backup.
-   * @default 3072
+   * @default - the queue is kept while the disks have room
    */
   readonly waiting?: number | undefined;
   /**

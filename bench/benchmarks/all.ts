@@ -8,6 +8,7 @@ import { majorUpgrade } from './major-upgrade.js';
 import { outage } from './outage.js';
 import { patroni } from './patroni.js';
 import { pooler } from './pooler.js';
+import { queue } from './queue.js';
 import { release } from './release.js';
 import { requests } from './requests.js';
 import { restore } from './restore.js';
@@ -26,6 +27,7 @@ export const benchmarks: readonly Benchmark[] = [
   clone,
   restore,
   bucket,
+  queue,
   requests,
   pooler,
   session,

@@ -18,7 +18,7 @@ export class PgraftSite implements Site {
   readonly deadline = deadline;
 
   private constructor(
-    private readonly cluster: FaultCluster,
+    readonly cluster: FaultCluster,
     private readonly scripts: Scripts,
     readonly load: WriteLoad,
     readonly label: string | undefined,

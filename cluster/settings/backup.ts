@@ -89,11 +89,11 @@ const settings = objectLike('{"schedule": "02:00"}, or true', {
   days: countOf('d', numberBetween(1, 3650, 'the retention in days'))
     .default(14)
     .meta({ title: 'number | string', description: 'Retention: how many days back the cluster can be restored' }),
-  waiting: numberBetween(64, 3072, 'the limit of the WAL queue in MiB')
-    .default(3072)
-    .describe(
+  waiting: numberBetween(64, 3072, 'the limit of the WAL queue in MiB').optional().meta({
+    description:
       'Limit of the WAL queue while the backup store is unavailable, in MiB. Beyond it WAL is dropped, which leaves a gap in the archive until the next backup',
-    ),
+    propDefault: 'the queue is kept while the disks have room',
+  }),
   s3: s3Store.optional().meta({ propDefault: 'a Docker volume on this machine' }),
   recipients: recipientList.optional().meta({
     title: 'readonly string[]',

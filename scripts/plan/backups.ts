@@ -21,7 +21,7 @@ export interface BackupChange {
 const schema = z.object({
   schedule: z.string(),
   days: z.number(),
-  waiting: z.number(),
+  waiting: z.number().optional(),
   s3: z
     .object({
       bucket: z.string(),
@@ -96,10 +96,10 @@ export function lessBackup({ before, after }: BackupChange): string[] {
     const effect = timesOf(after) === 0 ? 'no backup is made or expired by itself' : 'a restore has more WAL to replay';
     note('backup.schedule', before.schedule, after.schedule, effect);
   }
-  if (after.waiting < before.waiting) {
+  if (after.waiting !== undefined && after.waiting < (before.waiting ?? Infinity)) {
     note(
       'backup.waiting',
-      `${before.waiting} MiB`,
+      before.waiting === undefined ? 'no limit' : `${before.waiting} MiB`,
       `${after.waiting} MiB`,
       'the WAL queue is dropped sooner while the backup store is unavailable',
     );

@@ -55,7 +55,7 @@ export function inheritedSettings(
 ): Partial<ClusterSettings> {
   const defaults: Readonly<Record<string, unknown>> = parseSettings({});
   const isDefault = (key: string, value: unknown) => isDeepStrictEqual(value, defaults[key]);
-  const missing = Object.entries(source ?? {}).filter(
+  const missing = Object.entries(withoutFormerLimit(source ?? {})).filter(
     ([key, value]) => !isDefault(key, value) && isDefault(key, declared[key as keyof ClusterSettings]),
   );
   const { postgresVersion = oldestVersion, postgresRelease, packages = [], preloadLibraries = [] } = source ?? declared;
@@ -76,4 +76,11 @@ export function withOwnCertificate(
   const certificate = join(clusterDirectory(prefix), storeCertificateFile);
   writePrivateFile(certificate, Buffer.from(s3.certificate, 'base64').toString());
   return { ...inherited, backup: { ...backup, s3: { ...backup.s3, certificate } } };
+}
+
+/** The archives of 0.4.0 and earlier record this limit of the WAL queue although their users did not set it. */
+function withoutFormerLimit(source: Recorded): Recorded {
+  if (source.backup === undefined) return source;
+  const { waiting, ...backup } = source.backup;
+  return waiting === 3072 ? { ...source, backup } : source;
 }

@@ -20,11 +20,10 @@ export function archivingProblems(view: ClusterView): string[] {
     if (archiving === null) return [];
     const logs = `${dockerFor(view, id)} logs ${container}`;
     const { failedAt, waitsSince } = archiving;
-    // pgraft-archive enforces the limit on each attempt, so a command that hangs has none
-    const isLimited = view.backups !== undefined && failedAt !== null;
-    const outlook = isLimited
-      ? 'and will be dropped if they exceed backup.waiting or the disk is nearly full'
-      : 'which grows until the disk is full';
+    const outlook =
+      view.backups === undefined
+        ? 'which grows until the disk is full'
+        : 'and will be dropped if a disk runs short of room, or if they exceed backup.waiting';
     const waiting = `${sizeText(archiving.bytes)} of WAL wait in pg_wal, ${outlook}`;
     if (failedAt === null && waitsSince !== null) {
       const cause = 'archive_command hangs or is not found';

@@ -17,6 +17,12 @@ export async function writeWal(primary: FaultServer, megabytes: number): Promise
   }
 }
 
+/** Writes WAL that changes no table, which is faster. */
+export async function writeMessages(primary: FaultServer, megabytes: number): Promise<void> {
+  const message = "SELECT pg_logical_emit_message(true, 'test', repeat(repeat('x', 1024), 16 * 1024))";
+  for (let written = 0; written < megabytes; written += 16) await primary.query(message, [], superuser, deadline);
+}
+
 /** What checkpoint_timeout brings about after a small write: a checkpoint, and a restartpoint on each standby. */
 export async function checkpointAll(primary: FaultServer, standbys: readonly FaultServer[]): Promise<void> {
   await primary.query('CHECKPOINT', [], superuser, deadline);

@@ -28,11 +28,11 @@ export class Store {
 
   private constructor(
     private readonly cluster: FaultCluster,
-    private readonly waiting: number,
+    private readonly waiting: number | undefined,
   ) {}
 
   /** @param waiting MiB of WAL that may wait while it takes none */
-  static async open(cluster: FaultCluster, waiting = 3072): Promise<Store> {
+  static async open(cluster: FaultCluster, waiting?: number): Promise<Store> {
     const store = new Store(cluster, waiting);
     cluster.alsoTell = async (server) => store.tell(server);
     await Promise.all(cluster.servers.map(async (server) => store.tell(server)));

@@ -263,6 +263,6 @@ export function backupLines(archive: Archive, { schedule, days, waiting }: Backu
     'repo1-retention-full-type=time',
     `repo1-retention-full=${days}`,
     `schedule=${schedule}`,
-    `waiting=${waiting}`,
+    ...(waiting === undefined ? [] : [`waiting=${waiting}`]),
   ];
 }

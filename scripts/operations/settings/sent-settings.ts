@@ -40,14 +40,14 @@ function backupOf(lines: string): BackupSettings | undefined {
   const [schedule, days, waiting] = ['schedule', 'repo1-retention-full', 'waiting'].map(
     (name) => new RegExp(`^${name}=(.+)$`, 'm').exec(lines)?.[1],
   );
-  if (schedule === undefined || days === undefined || waiting === undefined) return undefined;
+  if (schedule === undefined || days === undefined) return undefined;
   const s3 = archiveOf(lines)?.s3;
   const role = s3?.metadataService !== undefined && { metadataService: s3.metadataService };
   const style = s3?.uriStyle !== undefined && { uriStyle: s3.uriStyle };
   return {
     schedule,
     days: Number(days),
-    waiting: Number(waiting),
+    ...(waiting !== undefined && { waiting: Number(waiting) }),
     ...(s3 !== undefined && {
       s3: { bucket: s3.bucket, endpoint: s3.endpoint, region: s3.region, path: s3.path, ...role, ...style },
     }),

@@ -93,6 +93,21 @@ TEST(statements_are_checked_more_often_as_a_disk_fills)
 	CHECK_INT(pgraft_room_check_ms(&rooms, PGRAFT_ROOM_UNKNOWN), 20);
 }
 
+TEST(the_best_majority_is_judged_by_its_fullest_standby)
+{
+	PgraftRooms rooms = three(100, 700);
+
+	CHECK_INT(pgraft_room_of_standbys(&rooms, 1), 700 * MB);
+	rooms.voters[2].confirms = false;
+	CHECK_INT(pgraft_room_of_standbys(&rooms, 1), 100 * MB);
+	rooms = three(100, 700);
+	rooms.voters[rooms.n_voters++] = voter(4, 900);
+	rooms.voters[rooms.n_voters++] = voter(5, -5);
+	CHECK_INT(pgraft_room_of_standbys(&rooms, 1), 700 * MB);
+	rooms.n_voters = 1;
+	CHECK_INT(pgraft_room_of_standbys(&rooms, 1), PGRAFT_ROOM_UNKNOWN);
+}
+
 TEST(the_room_is_sent_only_to_servers_that_read_it)
 {
 	const PgraftPeerMessage sent = {.type = PGRAFT_PEER_ROOM, .u.room = {-3 * MB, WAL_END, 7}};

@@ -35,7 +35,7 @@ export const suites: readonly Suite[] = [
       ...inside('cluster', 'backups disaster/construct-s3 disaster/standalone-folder last-wal move-in/and-back'),
       ...inside('cluster', 'disaster/aged-bucket disaster/seaweedfs harmless-copy recipients restore-database'),
       ...inside('extension/restore', 'bundles damage many-tables one-database'),
-      ...inside('faults/backups', 'recovery-files verified-files'),
+      ...inside('faults/backups', 'recovery-files verified-files wal-queue'),
       ...inside('faults', 'archive-backlog archive-faults archive-promotions backups/backups backups/reused-timeline'),
     ],
   },

@@ -14,7 +14,7 @@ function mistakes(sources: SettingsSources): string {
   return '';
 }
 
-const defaults = { schedule: '02:00', days: 14, waiting: 3072 };
+const defaults = { schedule: '02:00', days: 14 };
 
 describe('the setting backup', () => {
   it('is off unless somebody turns it on, and all defaults are enough', () => {

@@ -38,3 +38,22 @@ describe('a backup that is silent after it has waited for its WAL', () => {
     expect(backUp(list)).toMatchObject({ status: 1, stderr: expect.stringContaining(problem) as string });
   });
 });
+
+describe('an incremental backup that pgBackRest refuses', () => {
+  function kindsTriedAfter(status: number) {
+    node.program('pgbackrest', `echo "$*" >>"$PGRAFT_ROOT/tried"; [[ "$*" == *--type=full* ]] || exit ${status}`);
+    const idle = 'open_archive checkpoint_after_promotion refresh_archive keep_recovery_files';
+    const ended = node.call(
+      `for step in ${idle}; do eval "$step() { :; }"; done; needs_full_backup() { false; }; take_backup incr fast`,
+    );
+    return [ended.status, node.read('tried').match(/(?<=--type=)\w+/g)];
+  }
+
+  it('is followed by a full one if the store lists a later backup that does not exist', () => {
+    expect(kindsTriedAfter(106)).toEqual([0, ['incr', 'full']]);
+  });
+
+  it('just fails for any other reason', () => {
+    expect(kindsTriedAfter(49)).toEqual([1, ['incr']]);
+  });
+});

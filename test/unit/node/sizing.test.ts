@@ -127,6 +127,23 @@ describe('the WAL limits', () => {
     expect(node.read(walFile).includes("wal_recycle = 'off'")).toBe(removes);
   });
 
+  it('let a standby with backups keep a WAL queue that fills most of its room, until it is a settled primary', () => {
+    const signal = `${volume}/17/main/standby.signal`;
+    const kept = () => sizesIn(node.read(walFile))['max_slot_wal_keep_size'];
+    disk(30_000);
+    node.write(signal, '');
+    expect(atStart()).toMatchObject({ max_slot_wal_keep_size: 8_192 });
+    node.write(`${volume}/cluster/backup.d/store.conf`, '[global]\n');
+    expect(atStart()).toMatchObject({ max_slot_wal_keep_size: 24_576, max_wal_size: 2_048 });
+    node.remove(signal);
+    const after = ['echo f', 'exit 2', 'echo t', 'exit 2'].map((answer) => {
+      node.program('psql', answer);
+      update();
+      return kept();
+    });
+    expect(after).toEqual([24_576, 24_576, 8_192, 8_192]);
+  });
+
   it('stay as they are while the disk cannot be asked', () => {
     disk(30_000);
     const before = atStart();

@@ -4,8 +4,8 @@
 # takes backups, when backup-schedule.sh says so. pgraft-archive archives the WAL.
 
 # command_backup_settings: reads settings from standard input; empty input turns backups off. Besides those of
-# read_store there are `schedule` (comma-separated UTC times of day, or never) and `waiting` (the most unarchived WAL to
-# keep, in MiB).
+# read_store there are `schedule` (comma-separated UTC times of day, or never) and perhaps `waiting` (the most unarchived
+# WAL to keep, in MiB).
 command_backup_settings() {
   local store certificate before
   local -a others
@@ -188,15 +188,24 @@ command_backup() {
   take_backup "$kind" "$pace"
 }
 
+readonly status_clock_error=106 # of pgBackRest
+
 # take_backup <kind> <fast|spread>: runs at the lowest CPU priority. The initial checkpoint is either immediate or
 # spread over minutes, which sessions do not notice.
 take_backup() {
-  local output kind="$1" start=--start-fast
+  local output status=0 kind="$1" start=--start-fast
   [[ "$2" == fast ]] || start=--no-start-fast
   open_archive
   ! needs_full_backup || kind=full
   checkpoint_after_promotion
-  output="$(rest_return && run_backup --type="$kind" "$start")" || fail_backup "the backup failed: $(backup_problem $? "$output")" "$output"
+  output="$(rest_return && run_backup --type="$kind" "$start")" || status=$?
+  # A bucket with versions may go on listing a full backup that was interrupted and removed. pgBackRest then takes that
+  # one for the newest, and refuses every incremental backup of the one before as if the clock had been set back.
+  if ((status == status_clock_error)) && [[ "$kind" != full ]]; then
+    take_backup full "$2"
+    return
+  fi
+  ((status == 0)) || fail_backup "the backup failed: $(backup_problem "$status" "$output")" "$output"
   rm -f "$backup_failure_file"
   refresh_archive || return
   keep_recovery_files

@@ -31,7 +31,7 @@ lack_of_room_to_rewind() {
 rewind_growth() {
   {
     find "$data_dir" -type f -printf 'own %s ./%P\n' || true
-    PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options -c statement_timeout=30000" timeout 40 \
+    PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options $skip_option -c statement_timeout=30000" timeout 40 \
       psql -X -A -t -q -F ' ' --no-password --dbname "$(member_connection "${rejoin[host]}" "${rejoin[port]}") dbname=postgres replication=database" \
       --command "$source_files" </dev/null || true
   } | awk '$1 == "own" { own[$3] = $2; next } $1 > own[$2] + 0 { sum += $1 - own[$2] } END { printf "%.0f", sum }'

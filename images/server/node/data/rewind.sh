@@ -10,7 +10,10 @@ rewind_data() {
   record_own_checkpoint
   pgraft-data prepare "$data_dir" "$rejoin_file" # a power cut may have lost a history file
   read_rejoin && [[ "${rejoin[how]}" == rewind ]] || return 0
-  lack="$(lack_of_room_to_rewind)" # it may take long, so the primary is confirmed afterwards
+  confirm_source
+  [[ -n "$aimed" ]] || return 0
+  choose_rewind_wal
+  lack="$(lack_of_room_to_rewind)" # it may take long, so the primary is confirmed again afterwards
   confirm_source # while the data can still be started, should the primary be gone
   [[ -n "$aimed" ]] || return 0
   if ! is_ancestor || ! has_own_checkpoint; then
@@ -30,7 +33,8 @@ rewind_data() {
     confirm_source # again, just before the rewind (R7)
     is_ancestor || break
     set_phase rejoining "rewinds to the history of ${rejoin[host]}:${rejoin[port]}, primary of term ${rejoin[term]}"
-    if run_pg_rewind && is_own_checkpoint "${common[@]}" && is_fork_in_own_wal && has_wal_to_fork; then
+    keep_own_wal
+    if run_pg_rewind && is_own_checkpoint "${common[@]}" && is_fork_in_own_wal && take_own_wal_back && has_wal_to_fork; then
       finish_rejoin
       return
     fi
@@ -168,7 +172,7 @@ connect_and_rewind() {
 watched_pg_rewind() {
   local rewinder limiter
   status=0
-  PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options" LC_ALL=C pg_rewind --target-pgdata "$data_dir" \
+  PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options $skip_option" LC_ALL=C pg_rewind --target-pgdata "$data_dir" \
     --no-ensure-shutdown --sync-method=syncfs --progress --source-server "$(member_connection "${rejoin[host]}" "${rejoin[port]}") dbname=postgres" \
     >"$rewind_output_file" 2>&1 &
   rewinder=$!

@@ -8,7 +8,10 @@ run_upkeep() {
   while true; do
     write_gauges || true
     measure_clone_room || true
-    tick 10
+    for _ in 1 2 3 4 5; do
+      tick 2
+      watch_wal_queue || true
+    done
     update_wal_limits || true
     watch_full_disk || true
     watch_takeover || true

@@ -20,6 +20,29 @@ readonly needed_wal="
      AND (SELECT count(*) = 3 FROM pg_settings
            WHERE name IN ('wal_keep_size', 'min_wal_size', 'max_slot_wal_keep_size') AND sourcefile LIKE '%/sized-wal.conf')"
 
+# A standby leaves this much of its room free: its reserve, and two of the largest cycles of the primary's checkpoints.
+readonly room_beside_queue=5120
+
+# A new primary has queued the WAL that it kept as a standby before it asks for a checkpoint.
+readonly is_settled_primary="
+  SELECT CASE WHEN writable THEN timeline_id = ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int ELSE false END
+    FROM pgraft_get_cluster_status(), pg_control_checkpoint()"
+
+# most_kept_wal <room> <the usual limit>: prints max_slot_wal_keep_size. With backups, a standby has to keep the whole
+# WAL queue, or a failover would leave a gap. Its slots hold only what the primary holds, so a higher limit costs nothing
+# while the store works. A server that does not say whether it is a settled primary keeps the kind of limit that it has.
+most_kept_wal() {
+  local step=$(($2 / 8 < 1024 ? $2 / 8 : 1024)) is_usual=f # the step keeps the value steady
+  local most=$((($1 - room_beside_queue) / step * step))
+  if ((most <= $2)) || ! has_store; then
+    is_usual=t
+  elif [[ ! -e "$data_dir/standby.signal" ]]; then
+    is_usual="$(try_local_query "$is_settled_primary")"
+    [[ -n "$is_usual" ]] || ! grep -qsx "max_slot_wal_keep_size = '$2MB'" "$sized_wal_file" || is_usual=t
+  fi
+  if [[ "$is_usual" == t ]]; then printf '%s' "$2"; else printf '%s' "$most"; fi
+}
+
 # kept_wal <max_wal_size> <size of pg_wal>: prints the settings. Unless PostgreSQL tells that less will do, it keeps
 # max_wal_size, within which it plans two checkpoints.
 kept_wal() {

@@ -136,7 +136,7 @@ wal_limits() {
   cycle="$(clamp $((half / 4)) 64 2048)" # the upper bound limits the replay after a crash (decision 0026)
   setting max_wal_size "${cycle}MB"
   setting min_wal_size "$(clamp $((cycle / 16)) 32 "$cycle")MB" # small, because pg_rewind copies recycled segments too
-  setting max_slot_wal_keep_size "${half}MB"
+  setting max_slot_wal_keep_size "$(most_kept_wal "$1" "$half")MB"
   kept_wal "$cycle" "$2"
 }
 

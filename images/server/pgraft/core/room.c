@@ -62,6 +62,29 @@ pgraft_room_is_needed(const PgraftRooms *rooms, const PgraftVoterRoom *voter, un
 	return roomy <= rooms->n_voters / 2 && pgraft_room_left(&voter->room, rooms->wal_end, expansion) < 0;
 }
 
+int64_t
+pgraft_room_of_standbys(const PgraftRooms *rooms, int32_t primary)
+{
+	int64_t lefts[PGRAFT_MAX_NODES]; /* in descending order */
+	int n = 0;
+
+	for (int i = 0; i < rooms->n_voters; i++)
+	{
+		const PgraftVoterRoom *voter = &rooms->voters[i];
+		const int64_t left = pgraft_room_left(&voter->room, rooms->wal_end, 1);
+		int place;
+
+		if (voter->node_id == primary || !voter->confirms)
+			continue;
+		for (place = n++; place > 0 && lefts[place - 1] < left; place--)
+			lefts[place] = lefts[place - 1];
+		lefts[place] = left;
+	}
+	if (n > rooms->n_voters / 2)
+		n = rooms->n_voters / 2;
+	return n == 0 ? PGRAFT_ROOM_UNKNOWN : lefts[n - 1];
+}
+
 bool
 pgraft_room_is_overdrawn(PgraftWriting *writing, int64_t left)
 {

@@ -53,6 +53,12 @@ extern int64_t pgraft_room_left(const PgraftRoom *room, uint64_t wal_end, unsign
 /* Is this voter short of room, while the voters that confirm commits and have room are no majority? */
 extern bool pgraft_room_is_needed(const PgraftRooms *rooms, const PgraftVoterRoom *voter, unsigned expansion);
 
+/*
+ * What is left on the fullest standby of the majority that has the most room.  If too few standbys confirm commits, it
+ * is the fullest of those that do.  Without any standby it is PGRAFT_ROOM_UNKNOWN.
+ */
+extern int64_t pgraft_room_of_standbys(const PgraftRooms *rooms, int32_t primary);
+
 /* Must this transaction fail, given what is left beyond the reserve of a disk to which it writes?  Updates *writing. */
 extern bool pgraft_room_is_overdrawn(PgraftWriting *writing, int64_t left);
 

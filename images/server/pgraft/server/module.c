@@ -29,6 +29,7 @@
 #include "server/postmaster_probe.h"
 #include "server/refused_statements.h"
 #include "server/replay_waits.h"
+#include "server/rewind_listing.h"
 #include "server/role_settings.h"
 #include "server/room_guard.h"
 #include "server/settings.h"
@@ -117,6 +118,7 @@ _PG_init(void)
 	pgraft_pool_install();
 	pgraft_gate_install();
 	pgraft_room_guard_install();
+	pgraft_rewind_listing_install();
 	pgraft_consumer_limit_install();
 	pgraft_role_settings_guard();
 	pgraft_replay_waits_install();

@@ -333,6 +333,20 @@ open_commits(uint64_t term, const PgraftRoleConf *conf)
 						term, conf->synchronous_standby_names));
 }
 
+/*
+ * The former primary's slot has retained the WAL queue, which the archiver keeps from now on.  With a long queue the
+ * slot would exceed its limit and be invalidated.  That server needs only the WAL from two checkpoints before the fork.
+ */
+static void
+release_queue(PgraftTick *tick)
+{
+	const uint64_t needed = 2 * (uint64_t) max_wal_size_mb * 1024 * 1024;
+	const PgraftPromotion *own = own_entry(tick);
+
+	if (tick->history.n > 1 && own->fork_lsn > needed)
+		pgraft_slots_keep(&own[-1].node_id, 1, own->fork_lsn - needed, PGRAFT_SLOT_FORWARD);
+}
+
 /* Once per promotion, so that WAL is not reserved again and again for a server that stays away. */
 static void
 keep_wal_for_others(PgraftTick *tick, uint64_t term)
@@ -343,6 +357,7 @@ keep_wal_for_others(PgraftTick *tick, uint64_t term)
 		return;
 	pgraft_slots_reserve(ids, other_members(&tick->raft, ids));
 	pgraft_backfill_archive(own_entry(tick)->timeline);
+	release_queue(tick);
 	tick->kept_wal_term = term;
 }
 

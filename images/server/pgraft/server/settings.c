@@ -21,6 +21,7 @@
 #include "server/network_setting.h"
 #include "server/pause_setting.h"
 #include "server/preference_settings.h"
+#include "server/room_setting.h"
 #include "server/settings.h"
 #include "server/sync_setting.h"
 
@@ -326,6 +327,7 @@ pgraft_define_settings(void)
 	pgraft_define_network_setting();
 	pgraft_define_pause_setting();
 	pgraft_define_preference_settings();
+	pgraft_define_room_setting();
 	MarkGUCPrefixReserved("pgraft");
 	check_identity();
 	check_times();

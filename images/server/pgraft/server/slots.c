@@ -272,7 +272,6 @@ void
 pgraft_slots_resume(void)
 {
 	const XLogRecPtr begin = pgraft_wal_begin();
-	bool found = false;
 
 	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
 	for (int i = 0; i < max_replication_slots; i++)
@@ -284,14 +283,16 @@ pgraft_slots_resume(void)
 			continue;
 		release_rows(slot);
 		reserve(slot, begin, PGRAFT_SLOT_FORWARD);
-		found = true;
 	}
 	LWLockRelease(ReplicationSlotControlLock);
 	ReplicationSlotsComputeRequiredXmin(false);
 	ReplicationSlotsComputeRequiredLSN();
 
-	/* Rewound or cloned data has no slots yet, and creating them now would delay its first confirmation. */
-	if (!found)
+	/*
+	 * Rewound or cloned data has no slots yet, and creating them now would delay its first confirmation.  The slots of a
+	 * former primary are past its WAL queue, and a restartpoint removes WAL that is not archived.
+	 */
+	if (!XLogRecPtrIsInvalid(begin))
 		XLogSetReplicationSlotMinimumLSN(begin);
 }
 

@@ -38,7 +38,7 @@ extern bool pgraft_slot_is_of_server(const char *name);
 /*
  * Once after a start.  The members' slots keep their WAL, and one without a position gets all that there is.  They let
  * go of the rows that they protected from vacuum, because a standby would have the primary protect those for ever.
- * Without any such slot, all WAL is retained until slots are next reserved or moved.
+ * All WAL is retained until slots are next reserved or moved.
  */
 extern void pgraft_slots_resume(void);
 

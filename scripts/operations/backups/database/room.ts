@@ -17,7 +17,7 @@ export interface Sizes {
   readonly spare?: number;
 }
 
-/** With less, a primary gives up WAL that waits for the archive (images/server/node/pgraft-archive). */
+/** With less, a primary may give up WAL that waits for the archive (images/server/node/backups/wal-queue.sh). */
 const reserve = 2 ** 30;
 
 /** @param servers their containers @throws UserError also when a server cannot be asked */

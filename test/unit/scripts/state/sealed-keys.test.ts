@@ -31,7 +31,7 @@ describe('backup.recipients', () => {
   });
 
   it('leaves no trace in the trigger of Join while it is unset', () => {
-    expect(JSON.stringify(backupOf(undefined))).toBe('{"schedule":"02:00","days":14,"waiting":3072}');
+    expect(JSON.stringify(backupOf(undefined))).toBe('{"schedule":"02:00","days":14}');
   });
 
   it.each([

@@ -25,11 +25,11 @@ const under = (changes: Partial<Pressure>): ClusterView => ({
 const since = (time: string) => `2026-01-02T${time}.000Z`;
 
 describe('what builds up', () => {
-  it('fills the disk only if backup.waiting does not limit it', () => {
+  it('fills the disk only without backups, whose queue the servers drop', () => {
     const view = under({ archiving: { failedAt: since('03:04:00'), waitsSince: null, bytes: mebibyte } });
     const backups = { made: [], gaps: [], underWay: undefined, archivedAt: 0, failure: undefined, schedule: 'never' };
     expect(problemsOf(view).join()).toContain('grows until the disk is full');
-    expect(problemsOf({ ...view, backups }).join()).toContain('dropped if they exceed backup.waiting');
+    expect(problemsOf({ ...view, backups }).join()).toContain('dropped if a disk runs short of room');
   });
 
   it('is not told of while it is usual', () => {

@@ -72,7 +72,8 @@ describe('the archive to restore from', () => {
     openArchive('one', backup);
     expect(await inherited()).toEqual({});
     recordSource(hookCluster(checkSettings({ prefix: 'one', ...deployed }, 'test'), 'image'));
-    expect(await inherited()).toEqual(deployed);
+    // that limit of the WAL queue is the default which earlier releases have recorded
+    expect(await inherited()).toEqual({ ...deployed, backup: { schedule: '02:00', days: 90 } });
     expect(await inherited({ packages: ['less'], backup: true })).toEqual({ preloadLibraries: ['pg_cron'] });
   });
 

@@ -1,0 +1,10 @@
+/*
+ * room_setting.h
+ *	  The read-only setting pgraft.room_left, by which the entry point decides when to drop the WAL queue (decision 0028).
+ */
+#ifndef PGRAFT_ROOM_SETTING_H
+#define PGRAFT_ROOM_SETTING_H
+
+extern void pgraft_define_room_setting(void);
+
+#endif
