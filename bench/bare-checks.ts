@@ -2,12 +2,13 @@
 import { openSql, type Sql } from '../scripts/access/sql.js';
 import { lsnOf, positionOf } from '../scripts/lib/lsn.js';
 import { rangesOf } from '../scripts/verify/blocks.js';
-import { rowHash } from '../scripts/verify/contents.js';
 import { filesOn, piecesOf, type RelationFile } from '../scripts/verify/files.js';
 import { checkSettings } from '../scripts/verify/inspection.js';
+import type { Query } from '../scripts/verify/installation.js';
 import { defaultJobs } from '../scripts/verify/load.js';
 import { statesSql } from '../scripts/verify/page-reading.js';
 import { wrongSql } from '../scripts/verify/pages.js';
+import { scanFunctions } from '../scripts/verify/scan-reader.js';
 import { heapSql } from '../scripts/verify/structure.js';
 import type { FaultCluster, FaultServer } from '../test/faults/fault-cluster.js';
 import { everyStandbyReplayed } from '../test/support/missing-rows.js';
@@ -26,7 +27,7 @@ interface Statement {
 }
 
 const relationsSql = `
-  select c.oid, c.oid::regclass::text as name, relkind as kind, (pg_relation_size(c.oid) / 8192)::int as blocks
+  select c.oid, relkind as kind, (pg_relation_size(c.oid) / 8192)::int as blocks
     from pg_class c join pg_am a on a.oid = relam
    where amname in ('heap', 'btree') and (not relisshared or current_database() = 'postgres') order by blocks desc`;
 
@@ -39,16 +40,19 @@ const walSql = `
 export async function bareChecks(cluster: FaultCluster, deadline: number): Promise<number> {
   const primary = await cluster.primary();
   const admin = openSessions();
-  const everywhere = async (textOf: (extension: string) => string) => {
+  const everywhere = async (change: (query: Query) => Promise<unknown>) => {
     for (const name of databases)
-      await admin.in(name).query(primary.endpoint, extensions.map(textOf).join(';'), { deadline });
+      await change(async (text, values = []) => admin.in(name).query(primary.endpoint, text, { values, deadline }));
     await everyStandbyReplayed(primary, cluster.others(primary), deadline);
   };
   try {
     const [row] = await admin
       .in('postgres')
       .query(primary.endpoint, 'select pg_current_wal_flush_lsn() as lsn', { deadline });
-    await everywhere((name) => `create extension ${name} schema pg_catalog`);
+    await everywhere(async (query) => {
+      await query(extensions.map((name) => `create extension ${name} schema pg_catalog`).join(';'));
+      await scanFunctions.install(query);
+    });
     const lists = await Promise.all(
       cluster.servers.map(async (server) => ({
         server,
@@ -66,7 +70,7 @@ export async function bareChecks(cluster: FaultCluster, deadline: number): Promi
       ),
     );
     const seconds = (performance.now() - start) / 1000;
-    await everywhere((name) => `drop extension ${name}`);
+    await everywhere(async (query) => query(`drop extension ${extensions.join(', ')}`));
     return seconds;
   } finally {
     admin.close();
@@ -112,7 +116,7 @@ async function relationStatements(admin: ReturnType<typeof openSessions>, { endp
   const statements: Statement[] = [];
   for (const database of databases) {
     const add = (text: string, ...values: unknown[]) => statements.push({ database, text, values });
-    for (const { oid, name, kind, blocks } of await admin.in(database).query(endpoint, relationsSql, { deadline })) {
+    for (const { oid, kind, blocks } of await admin.in(database).query(endpoint, relationsSql, { deadline })) {
       if (kind === 'i') {
         add('select bt_index_check($1::oid::regclass, true)', oid);
         continue;
@@ -120,8 +124,8 @@ async function relationStatements(admin: ReturnType<typeof openSessions>, { endp
       const step = Math.max(splitBlocks, Math.ceil(Number(blocks) / defaultJobs));
       const ranges = rangesOf({ from: 0, to: Number(blocks) }, step, false);
       for (const { from, to } of ranges) add(heapSql('pg_catalog.'), oid, from, to);
-      const rows = `select count(*), bit_xor(${rowHash({ stored: null })}) from only ${String(name)} as r where ctid >= $1::tid and ctid < $2::tid`;
-      if (kind !== 't') for (const { from, to } of ranges) add(rows, `(${from},0)`, `(${to},0)`);
+      const rows = 'select pgraft_verify_hash_ranges($1::oid, $2::bigint[], $3::bigint[])';
+      if (kind !== 't' && blocks !== 0) for (const { from, to } of ranges) add(rows, oid, [from], [to]);
       add('select count(*) from pg_check_visible($1::oid::regclass)', oid);
     }
   }

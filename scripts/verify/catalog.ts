@@ -1,9 +1,7 @@
 /** Lists what a database contains, as its primary has it. */
 import * as z from 'zod';
 import type { Sql } from '../access/sql.js';
-import type { Range } from './blocks.js';
 import { deadlineFor, type Inspection, type Subject } from './inspection.js';
-import { readSql } from './reader.js';
 import type { Server } from './replay.js';
 import type { Check } from '../access/verification.js';
 
@@ -67,17 +65,6 @@ export class Database {
     return this.sql.query(endpoint, text, { values, deadline: deadlineFor(bytes) });
   }
 
-  /**
-   * Reads a relation without the superuser's rights (reader.ts).
-   *
-   * @param text selects one text array; $1 is the relation's oid, $2 and $3 are the first and the next tid of each range
-   */
-  async read(server: Server, relation: Relation, text: string, ranges: readonly Range[] = []): Promise<string[]> {
-    const tids = (end: keyof Range) => ranges.map((range) => `(${range[end]},0)`);
-    const [row] = await this.query(server, readSql, [text, relation.name, relation.oid, tids('from'), tids('to')]);
-    return z.array(z.string()).parse(row?.['result']);
-  }
-
   /** The shared catalogs are listed in database postgres only. */
   async relations(): Promise<Relation[]> {
     return z.array(relationSchema).parse(await this.query(this.inspection.primary, `${relationsSql} order by c.oid`));
@@ -87,6 +74,11 @@ export class Database {
   subject(check: Check = 'table', relation?: Relation): Subject {
     if (relation === undefined) return { check, database: this.name, exists: async () => this.#exists() };
     return { check, database: this.name, relation: relation.name, exists: async () => this.#has(relation) };
+  }
+
+  /** Call it before a finding names the relation: it is read by its oid, and may have been renamed since it was listed. */
+  async updateName(relation: Relation): Promise<void> {
+    await this.#has(relation);
   }
 
   async #exists(): Promise<boolean> {

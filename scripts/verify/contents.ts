@@ -6,6 +6,7 @@ import { isSame, type Finding } from '../access/verification.js';
 import { blocksFor, bytesIn, rangesFrom, rangesOf, type Range, type TableSize } from './blocks.js';
 import type { Database, Relation } from './catalog.js';
 import type { TablePosition } from './progress.js';
+import type { Reader } from './reader.js';
 import type { Server } from './replay.js';
 import { areEqual, differenceOf, type Difference, type Reading } from './rows.js';
 
@@ -19,34 +20,20 @@ const mostRows = 10_000;
 /** How often DDL may come between the readings of the same rows. */
 const mostDisturbances = 5;
 
-/** A virtual column is left out: it is on no disk, and computing it may fail. */
-export function rowHash({ stored }: Pick<Relation, 'stored'>): string {
-  const row = stored === null ? 'r.*' : `row(${stored.map((column) => `r.${column}`).join(', ')})`;
-  // record_out() rather than a cast to text, which the table's owner could replace with a function of their own
-  return `hashtextextended(textin(record_out(${row})) collate "C", hashtidextended(r.ctid, 0))`;
+interface ContentsCheck {
+  readonly reader: Reader;
+  readonly size: TableSize;
+  /** Those that can read the table. */
+  readonly standbys: readonly Server[];
 }
 
-const slices = 'unnest($2, $3) with ordinality as slice (first, next, number)';
-const rowsInSlice = ({ name }: Relation) => `only ${name} as r where r.ctid >= slice.first and r.ctid < slice.next`;
-
-const hashesSql = (table: Relation) => `
-  select array(select (select count(*) || ' ' || coalesce(bit_xor(${rowHash(table)}), 0) from ${rowsInSlice(table)})
-                 from ${slices} order by number)`;
-
-/** The table's shape, followed by its rows. */
-const rowsSql = (table: Relation) => `
-  select concat(pg_relation_filenode($1), ' ', (select sum(xmin::text::bigint) from pg_attribute where attrelid = $1))
-         || array(select unnest(array(select concat(r.ctid, ' ', r.xmin, '=', ${rowHash(table)}) from ${rowsInSlice(table)}))
-                    from ${slices})`;
-
-/** @param standbys those that can read the table */
 export async function compareContents(
   database: Database,
   table: Relation,
-  { size, standbys }: { readonly size: TableSize; readonly standbys: readonly Server[] },
+  { reader, size, standbys }: ContentsCheck,
   position: TablePosition,
 ): Promise<void> {
-  const comparison = new Comparison(database, table, standbys);
+  const comparison = new Comparison(database, reader, table, standbys);
   const { jobs } = database.inspection;
   const step = blocksFor(sliceBytes, size);
   const slicesOf = ({ from, to }: Range) => rangesOf({ from, to: Math.min(to, size.blocks) }, step, to >= size.blocks);
@@ -66,6 +53,7 @@ class Comparison {
 
   constructor(
     private readonly database: Database,
+    private readonly reader: Reader,
     private readonly table: Relation,
     standbys: readonly Server[],
   ) {
@@ -80,7 +68,7 @@ class Comparison {
     if (!this.hasStandbys) return;
     const { primary } = this.database.inspection;
     const hashes = await this.#ask([primary, ...this.#standbys], async (server) =>
-      this.database.read(server, this.table, hashesSql(this.table), ranges),
+      this.reader.hashes(server, this.table, ranges),
     );
     const differs = (index: number) => (standby: Server) =>
       hashes.get(standby)?.[index] !== hashes.get(primary)?.[index];
@@ -142,17 +130,22 @@ class Comparison {
       suspects.filter((standby) => this.#standbys.includes(standby)),
       read,
     );
-    return [...early].flatMap(([standby, before]) => {
+    const disturbed: Server[] = [];
+    for (const [standby, before] of early) {
       const after = late.get(standby);
-      if (after === undefined) return [];
+      if (after === undefined) continue;
       const difference = differenceOf([first, second], [before, after], this.table.system);
-      if (difference !== undefined) this.#add(standby, difference);
-      return difference === undefined ? [standby] : [];
-    });
+      if (difference === undefined) disturbed.push(standby);
+      else if (countOf(difference) > 0) {
+        await this.database.updateName(this.table);
+        this.#add(standby, difference);
+      }
+    }
+    return disturbed;
   }
 
   async #read(server: Server, ranges: readonly Range[]): Promise<Reading> {
-    const [shape = '', ...rows] = await this.database.read(server, this.table, rowsSql(this.table), ranges);
+    const [shape = '', ...rows] = await this.reader.rows(server, this.table, ranges);
     return { shape, rows: new Map(rows.map((text) => text.split('=') as [string, string])) };
   }
 
@@ -171,7 +164,6 @@ class Comparison {
   }
 
   #add(standby: Server, more: Difference): void {
-    if (countOf(more) === 0) return;
     const { missing = [], extra = [], changed = [] } = this.#differences.get(standby) ?? {};
     const sum = {
       missing: [...missing, ...more.missing],

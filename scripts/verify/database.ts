@@ -7,8 +7,10 @@ import { extension } from './extensions.js';
 import type { Inspection } from './inspection.js';
 import { withInstalled, type Installation } from './installation.js';
 import type { DatabasePosition, TablePosition } from './progress.js';
-import { reader } from './reader.js';
+import { queryFunction, queryReader } from './query-reader.js';
+import type { Reader } from './reader.js';
 import type { Server } from './replay.js';
+import { canScan, scanFunctions, scanReader } from './scan-reader.js';
 import { compareSequence } from './sequences.js';
 import { checkIndex, checkTable, checkVisibilityMap, type Prefixes } from './structure.js';
 
@@ -33,33 +35,42 @@ export async function checkDatabase(
   await inspection.withSessions({ database: which.name }, async (sql) => {
     const database = new Database(which, inspection, sql);
     const subject = database.subject();
-    await withInstalled(inspection, toolsOf(database), subject, async (prefixes) => {
+    await withInstalled(inspection, toolsOf(database), subject, async ({ prefixes, primaryScans }) => {
       const { primary } = inspection;
-      const lists = await inspection.ask(inspection.servers, subject, async (server) =>
-        server === primary ? database.relations() : database.query(server, 'select').then(() => []),
+      const scans = await inspection.ask(inspection.standbys, subject, async (standby) =>
+        primaryScans ? canScan(database, standby) : database.query(standby, 'select').then(() => false),
       );
-      const relations = lists.get(primary);
-      const standbys = inspection.standbys.filter((standby) => lists.has(standby));
-      if (relations === undefined) await inspection.skip(standbys, subject, 'the primary cannot read it');
-      else
-        await checkRelations(
-          { ...check, database, prefixes, standbys },
+      const relations = (await inspection.ask([primary], subject, async () => database.relations())).get(primary);
+      const standbys = inspection.standbys.filter((standby) => scans.has(standby));
+      if (relations === undefined) {
+        await inspection.skip(standbys, subject, 'the primary cannot read it');
+        return;
+      }
+      const checkWith = async (reader: Reader) =>
+        checkRelations(
+          { ...check, database, prefixes, reader, standbys },
           relations.filter(({ oid }) => !check.spared.includes(oid)),
+        );
+      // without a standby, no reader is called
+      if (standbys.every((standby) => scans.get(standby))) await checkWith(scanReader(database));
+      else
+        await withInstalled(inspection, queryFunction(database.oid), subject, async () =>
+          checkWith(queryReader(database)),
         );
     });
   });
 }
 
-function toolsOf({ oid }: Database): Installation<Prefixes> {
-  const [amcheck, visibility, reading] = [extension('amcheck'), extension('pg_visibility'), reader(oid)];
+function toolsOf({ oid }: Database): Installation<{ readonly prefixes: Prefixes; readonly primaryScans: boolean }> {
+  const [amcheck, visibility] = [extension('amcheck'), extension('pg_visibility')];
   return {
     async install(query) {
       const prefixes = { amcheck: await amcheck.install(query), visibility: await visibility.install(query) };
-      await reading.install(query);
-      return prefixes;
+      return { prefixes, primaryScans: await scanFunctions.install(query) };
     },
     async remove(query) {
-      for (const one of [reading, visibility, amcheck]) await one.remove(query);
+      // a run that was killed before an upgrade can have left the older reader
+      for (const one of [queryFunction(oid), scanFunctions, visibility, amcheck]) await one.remove(query);
     },
   };
 }
@@ -67,6 +78,7 @@ function toolsOf({ oid }: Database): Installation<Prefixes> {
 interface Site extends DatabaseCheck {
   readonly database: Database;
   readonly prefixes: Prefixes;
+  readonly reader: Reader;
   /** Those that accept sessions in this database. */
   readonly standbys: readonly Server[];
 }
@@ -122,7 +134,7 @@ async function checkRelations(site: Site, relations: readonly Relation[]): Promi
   const sequences = relations.filter(({ kind, logged }) => kind === 'S' && logged && standbys.length > 0);
   await jobs.each(sequences, async (sequence) => {
     progress(`sequence ${sequence.name}`);
-    await jobs.run({}, async () => compareSequence(database, sequence, standbys));
+    await jobs.run({}, async () => compareSequence(database, sequence, site));
   });
   const ranks = new Map(
     [...all.flat(), ...relations.filter(({ method }) => method !== 'heap')].map(({ name, oid }) => [name, oid]),
@@ -186,7 +198,7 @@ function isCompared({ kind, populated, logged }: Relation): boolean {
  * @param key under which its position is kept
  */
 async function checkWholeTable(site: Site, table: Table, key: number): Promise<void> {
-  const { database, prefixes, progress } = site;
+  const { database, prefixes, reader, progress } = site;
   const { inspection } = database;
   const { primary, jobs } = inspection;
   const saved = site.position.open[key];
@@ -214,7 +226,7 @@ async function checkWholeTable(site: Site, table: Table, key: number): Promise<v
   const standbys = servers.filter((server) => server !== primary);
   if (position.stage === 'rows' && isCompared(table) && standbys.length > 0) {
     progress(`rows of ${table.name}`);
-    if (servers.includes(primary)) await compareContents(database, table, { size, standbys }, position);
+    if (servers.includes(primary)) await compareContents(database, table, { reader, size, standbys }, position);
     else await inspection.skip(standbys, database.subject('contents', table), 'the primary cannot read it');
   }
   // the next checks can overwrite the evidence, and a killed run would then leave no trace of it

@@ -34,11 +34,12 @@ const checkpointDeadline = 1_800_000;
 
 export const checkSettings = {
   // the sessions are the superuser's, in databases whose owners can create functions and operators
-  search_path: 'pg_catalog',
-  // rows are compared as text
+  // pg_temp would come first if it were not named, and older releases of PostgreSQL let an index's function create types there
+  search_path: 'pg_catalog,pg_temp',
+  // query-reader.ts compares rows as text
   extra_float_digits: '3',
   lc_monetary: 'C',
-  // one error is known only by its text
+  // two errors are known only by their text
   lc_messages: 'C',
   zero_damaged_pages: 'off',
   ignore_checksum_failure: 'off',

@@ -4,14 +4,15 @@
  */
 import * as z from 'zod';
 import type { Database, Relation } from './catalog.js';
+import type { Reader } from './reader.js';
 import type { Server } from './replay.js';
 
 /** `used` and `logged` grow in either direction. A former primary's own page still has values that it only logged. */
-const stateSql = ({ name }: Relation) => `
+const stateSql = (sequence: string) => `
   select array[pg_relation_filenode(seqrelid)::text, seqcycle::text, last_value::text,
                (last_value * direction - case when is_called then 0 else step end)::text,
                (last_value * direction + log_cnt * step)::text]
-    from ${name}, pg_sequence, sign(seqincrement::numeric) as direction, abs(seqincrement::numeric) as step
+    from ${sequence}, pg_sequence, sign(seqincrement::numeric) as direction, abs(seqincrement::numeric) as step
    where seqrelid = $1`;
 
 const stateSchema = z
@@ -21,13 +22,17 @@ const stateSchema = z
 /** setval() may come between two reads, but hardly between each of so many pairs. */
 const rounds = 3;
 
-export async function compareSequence(database: Database, sequence: Relation, standbys: readonly Server[]) {
+export async function compareSequence(
+  database: Database,
+  sequence: Relation,
+  { reader, standbys }: { readonly reader: Reader; readonly standbys: readonly Server[] },
+) {
   const { inspection } = database;
   const { primary } = inspection;
   const subject = database.subject('contents', sequence);
   const read = async (servers: readonly Server[]) =>
     inspection.ask(servers, subject, async (server) =>
-      stateSchema.parse(await database.read(server, sequence, stateSql(sequence))),
+      stateSchema.parse(await reader.sequence(server, sequence, stateSql)),
     );
   let before = (await read([primary])).get(primary);
   let suspects = standbys;
@@ -41,8 +46,9 @@ export async function compareSequence(database: Database, sequence: Relation, st
     const wrong = [...states].filter(([, { used, logged }]) => logged < early.used || used > late.logged);
     if (wrong.length === 0 || round === rounds) {
       for (const [standby, { last }] of wrong) {
+        await database.updateName(sequence);
         const problem = `the sequence is at ${last}, and at ${late.last} on ${primary.container}: the one behind repeats values`;
-        inspection.findings.push(inspection.about(standby, subject, problem));
+        inspection.findings.push(inspection.about(standby, database.subject('contents', sequence), problem));
       }
       return;
     }

@@ -93,6 +93,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'cluster/roles',
       'cluster/client-certificates',
       'cluster/role-sessions',
+      'extension/server/verify-readers',
       'extension/server/verify-rights',
     ],
   },

@@ -95,7 +95,7 @@ describe('npm run verify, on sound servers,', () => {
       ],
     });
     const callers = (await primary.log()).match(/(?<=LOG: +called as )[a-z_]+/g);
-    expect(new Set(callers)).toEqual(new Set(['app', 'pgraft_verify_']));
+    expect(new Set(callers)).toEqual(new Set(['app']));
     const added = `SELECT extname FROM pg_extension WHERE extname NOT IN ('plpgsql', 'pgraft')
                    UNION SELECT proname FROM pg_proc WHERE proname ~ 'pgraft_verify'
                    UNION SELECT rolname FROM pg_roles WHERE rolname ~ 'pgraft_verify'`;
@@ -103,7 +103,7 @@ describe('npm run verify, on sound servers,', () => {
     expect(await primary.query(`${added} ORDER BY 1`)).toEqual(usersExtensions.map((extname) => ({ extname })));
   });
 
-  it('is incomplete with a locked table, a row too large and a standby that does not replay, and refuses a second run meanwhile', async () => {
+  it('is incomplete with a locked table and a standby that does not replay, but not with a huge row, and refuses a second run meanwhile', async () => {
     const [paused, other] = cluster.others(primary) as [FaultServer, FaultServer];
     const huge =
       "CREATE TABLE huge (bytes bytea COMPRESSION lz4); INSERT INTO huge VALUES (repeat('x', 550000000)::bytea)";
@@ -126,8 +126,6 @@ describe('npm run verify, on sound servers,', () => {
           [paused.container, undefined, expect.stringContaining('its replay is paused')],
           [primary.container, 'public.part', expect.stringContaining('lock timeout')],
           [other.container, 'public.part', expect.stringContaining('lock timeout')],
-          [primary.container, 'public.huge', expect.stringContaining('invalid memory alloc request size')],
-          [other.container, 'public.huge', expect.stringContaining('invalid memory alloc request size')],
         ]);
       });
     } finally {

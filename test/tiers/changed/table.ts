@@ -101,7 +101,7 @@ export const table: readonly Row[] = [
   ),
   feature(
     ['scripts/verify/*', 'scripts/commands/verify.ts'],
-    'cluster/upgrade-damaged cluster/upgrade-hints extension/server/verify-rights faults/verification/run-verify',
+    'cluster/upgrade-damaged cluster/upgrade-hints extension/server/verify-readers extension/server/verify-rights faults/verification/run-verify',
   ),
   feature(
     [

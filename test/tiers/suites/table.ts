@@ -52,6 +52,7 @@ export const suites: readonly Suite[] = [
       'extension/node/access',
       'extension/pooler/kept-connections',
       'hosts/access',
+      'extension/server/verify-readers',
       'extension/server/verify-rights',
     ],
   },
