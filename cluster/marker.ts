@@ -60,10 +60,11 @@ export function waysAfterLoss(cluster: Pick<Named, 'prefix' | 'ownStack'>): stri
 }
 
 function ways(cluster: Pick<Named, 'prefix' | 'ownStack'>, empty = wayToBeginEmpty(cluster)): string {
-  const restore = cluster.ownStack
-    ? "set restoreFrom: { to: 'latest' }"
-    : `run ${commandName('restore', '--to latest --as', cluster.prefix)}`;
-  return `To restore it from its backups, ${restore}. To begin with an empty database, ${empty}`;
+  return `To restore it from its backups, ${wayToRestore(cluster)}. To begin with an empty database, ${empty}`;
+}
+
+export function wayToRestore({ prefix, ownStack }: Pick<Named, 'prefix' | 'ownStack'>): string {
+  return ownStack ? "set restoreFrom: { to: 'latest' }" : `run ${commandName('restore', '--to latest --as', prefix)}`;
 }
 
 const startEmpty = () => commandName('start', '--begin-empty');

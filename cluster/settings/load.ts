@@ -11,8 +11,8 @@ import { readTextFile } from '../../base/text-file.mjs';
 import { readRecord, recordPath } from '../cluster-record.js';
 import type { Hosts } from '../hosts.js';
 import { SettingsError } from './checks.js';
-import { type ClusterSettings, type Key, settingNames } from './schema.js';
-import { isGivenIn, parseSettings, type SettingsSources } from './sources.js';
+import { type ClusterSettings, settingNames } from './schema.js';
+import { parseSettings } from './sources.js';
 import { stateDirectory, statePath } from '../state-path.js';
 
 /** The file with the settings that commands have remembered for a cluster, keyed like the context of cdktf.json. */
@@ -44,23 +44,14 @@ export function usualPrefix(root: string): string {
   return settingsOf(root, {}).prefix;
 }
 
-/** Whether the user has chosen the value that loadSettings() gives for `key`. */
-export function isGiven(root: string, key: Key): boolean {
-  return isGivenIn(sourcesOf(root, process.env), key);
-}
-
 function settingsOf(root: string, environment: Readonly<Record<string, string | undefined>>): ClusterSettings {
-  return parseSettings(sourcesOf(root, environment));
-}
-
-function sourcesOf(root: string, environment: Readonly<Record<string, string | undefined>>): SettingsSources {
-  return {
+  return parseSettings({
     context: readContext(join(root, 'cdktf.json')),
     envFile: readEnvFile(root),
     remembered: (prefix) => readRemembered(rememberedSettingsPath(root, prefix)),
     recordedHosts: (prefix) => recordedHosts(recordPath(root, prefix)),
     environment,
-  };
+  });
 }
 
 /** A damaged record must not keep the commands from a cluster that needs nothing of it. */

@@ -18,7 +18,7 @@ export function settingsPage(): string {
       "the cluster's saved settings.json;",
       'environment variables, such as `PGRAFT_MAX_COPY_RATE` for `maxCopyRate`.',
     ]),
-    'Put the settings that should last into cdktf.json. If a setting is only in a variable, a deploy from a shell that lacks the variable undoes the setting.',
+    'Put the settings that should last into cdktf.json. If a setting is only in a variable, a deploy from a shell that lacks the variable undoes the setting. `protectData: false` in settings.json counts only if no other source has that setting.',
     '## Lists and durations',
     'To write a list in a variable, use a JSON array, or put commas or spaces between the items. In `PGRAFT_DROP_DATABASES`, only commas separate the items, because the name of a database may have spaces. Write an empty list as `[]`.',
     'You can write a duration as `30m`, `30min`, `90 seconds`, `1h 30m`, `1.5 hours`, `2d` or `1 week`, in small or capital letters. The unit `m` means minutes, and a day has 24 hours. These forms work in:',

@@ -4,15 +4,7 @@
  */
 import type { Hosts } from '../hosts.js';
 import { check, type Given } from './checks.js';
-import {
-  defaultOf,
-  isSetting,
-  settingNames,
-  settingTable,
-  variableOf,
-  type ClusterSettings,
-  type Key,
-} from './schema.js';
+import { defaultOf, isSetting, settingNames, settingTable, variableOf, type ClusterSettings } from './schema.js';
 import { prefixMistake } from './types.js';
 
 /** Variables that start like ours without being settings. */
@@ -42,11 +34,6 @@ export interface SettingsSources {
 export function parseSettings(sources: SettingsSources): ClusterSettings {
   const { given, mistakes } = gather(sources);
   return check(given, mistakes);
-}
-
-/** Whether one of the sources has the setting, so that its value is no default. */
-export function isGivenIn(sources: SettingsSources, key: Key): boolean {
-  return gather(sources).given.has(key);
 }
 
 function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes: string[] } {
@@ -93,6 +80,8 @@ function remember(given: Map<string, Given>, { remembered, recordedHosts }: Sett
   if (typeof prefix !== 'string' || prefixMistake(prefix) !== undefined) return;
   for (const [key, value] of Object.entries(remembered?.(prefix) ?? {})) {
     if (given.get(key)?.source.endsWith(', environment')) continue;
+    // it is a copy's default, which must not undo the edit that protects a copy that is kept
+    if (key === 'protectData' && value === false && given.has(key)) continue;
     given.set(key, { value, written: value, source: `settings.json of cluster ${prefix}` });
   }
   const hosts = given.has('hosts') ? undefined : recordedHosts?.(prefix);

@@ -60,7 +60,7 @@ export async function refuseWhileProtected(
   const removals = [...new Set(held.map((volume) => dockerOn(docker.engineOf(volume))))].map(
     (command) => `${command} rm --force $(${command} ps --all --quiet --filter label=${holderLabels.prefix}=${prefix})`,
   );
-  const byHand = `If it can no longer be deployed, remove the containers that protect its volumes by hand: ${removals.join('; ')}`;
+  const byHand = `If it can no longer be deployed, as after the loss of its data, leave the deploy out, and remove the containers that protect its volumes by hand: ${removals.join('; ')}`;
   if (protectData) {
     const volumes = await rowsOfAll(docker, ['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
     if (held.length + volumes.length === 0) return;

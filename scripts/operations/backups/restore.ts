@@ -4,7 +4,7 @@ import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageSettings, imageTag } from '../../../cluster/image-tag.js';
 import { isPackagePath } from '../../../cluster/package-names.js';
-import { isGiven, loadSettings } from '../../../cluster/settings/load.js';
+import { loadSettings } from '../../../cluster/settings/load.js';
 import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
 import { anySubnet } from '../../../cluster/settings/subnet.js';
 import {
@@ -143,8 +143,7 @@ export async function prepareRestore(
   const repository = imageRepository !== undefined && imageRepository !== load().imageRepository && { imageRepository };
   rememberSettings(as, { ...inherited, ...ports.settings, ...subnet, ...tls, ...repository });
   // a copy is made to be destroyed, so it does not get the protection that hosts brings
-  if (settings.hosts !== undefined && !isGiven(projectDirectory, 'protectData'))
-    rememberSettings(as, { protectData: false });
+  if (settings.hosts !== undefined) rememberSettings(as, { protectData: false });
   changeRecord(as, { unfinished: true, restore: undefined, hosts: settings.hosts });
   const saved = { secrets: false };
   const save = (changes: Partial<ClusterSettings>, secrets: Secrets) => {

@@ -1,5 +1,6 @@
 /** The rule that a new cluster on machines has backups which outlive those machines, or says that it wants none. Read-only. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { wayToRestore } from '../../../cluster/marker.js';
 import { serverVolumes } from '../../access/server-volumes.js';
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { requestedRestore } from '../backups/pending-restore.js';
@@ -17,7 +18,10 @@ export function lacksBackupChoice(cluster: HookCluster): boolean {
 
 /** For a cluster of which lacksBackupChoice() holds. */
 export async function checkBackupChoice(deploy: PendingDeploy): Promise<RuleFindings> {
-  return (await beginsEmpty(deploy)) ? { refusals: [refusalOf(deploy.cluster)] } : {};
+  if (!(await beginsEmpty(deploy))) return {};
+  // a recovery that has forgotten to ask for the restore looks the same, and gets here before the store is read
+  const recovery = `If you mean to recover a lost cluster, ${wayToRestore(deploy.cluster)} instead`;
+  return { refusals: [`${refusalOf(deploy.cluster)}. ${recovery}`] };
 }
 
 /** A volume belongs to an existing cluster, a copy or a first deploy that is resumed, so none of them has to be read. */

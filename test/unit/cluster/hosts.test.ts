@@ -40,6 +40,12 @@ describe('the setting hosts', () => {
     expect(checkSettings({}, 'code').protectData).toBe(false);
   });
 
+  it('lets the settings of the user protect a copy, whose settings.json says otherwise', () => {
+    const remembered = () => ({ protectData: false });
+    expect(parseSettings({ context: { hosts, protectData: true }, remembered }).protectData).toBe(true);
+    expect(parseSettings({ envFile: { PGRAFT_PROTECT_DATA: 'true' }, remembered }).protectData).toBe(true);
+  });
+
   it('tells backup: false from no answer, in every source and in its own result', () => {
     const declined = [
       checkSettings({ hosts, backup: false }, 'code'),

@@ -49,7 +49,9 @@ beforeEach(() => {
 describe('a deploy that creates empty data on machines', () => {
   it('is refused if it does not mention backup, with the answer in the form of its settings', async () => {
     expect(await refusalsOf(silent)).toEqual([expect.stringMatching(/do not mention backup.*PGRAFT_BACKUP=false/)]);
-    expect(await refusalsOf({ ...silent, ownStack: true })).toEqual([expect.stringMatching(/set backup: false$/)]);
+    expect(await refusalsOf({ ...silent, ownStack: true })).toEqual([
+      expect.stringMatching(/set backup: false\. .*recover.*set restoreFrom/),
+    ]);
   });
 
   it('is refused if its backups have no recipient', async () => {
