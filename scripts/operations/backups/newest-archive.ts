@@ -34,7 +34,7 @@ export async function readNewestArchive(
 }
 
 /** @param listing the output of storeScripts.newest() */
-export function newestArchiveIn(
+function newestArchiveIn(
   listing: string,
   { prefix, beginEmpty }: Pick<HookCluster, 'prefix' | 'beginEmpty'>,
 ): NewestArchive | undefined {
