@@ -7,6 +7,8 @@ import { ancestorTerraform, isTearingDown } from '../lib/processes.mjs';
 import { refuseWhileProtected } from '../access/protection.js';
 import { forgetFormerState } from '../state/terraform-state.js';
 import { removeSecrets, secretsPath } from '../state/secrets.js';
+import { openReport } from '../lib/report.js';
+import { markWithoutVeto } from '../operations/backups/destroy-mark.js';
 import { stopAbandonedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
 import { sweepBeforeTeardown } from '../operations/deploy/sweep-killed.js';
@@ -25,6 +27,7 @@ await main(async () => {
   await holdMachinesForRun(cluster, docker);
   // Veto is missing until a deploy has run to its end
   await refuseWhileProtected({ prefix, protectData: false }, docker);
+  await markWithoutVeto(cluster, { docker, report: openReport() });
   // an unmanaged container would keep Terraform from removing its volume
   await stopAbandonedRestore(prefix, docker);
   await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], docker);

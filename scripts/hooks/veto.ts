@@ -7,6 +7,7 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { refuseWhileProtected } from '../access/protection.js';
 import { openReport } from '../lib/report.js';
+import { closeArchives } from '../state/archives.js';
 import { saveArchives } from '../operations/backups/archive-record.js';
 import { markDestroyed } from '../operations/backups/destroy-mark.js';
 import { refuseOtherCluster } from '../operations/checks/marker-check.js';
@@ -25,5 +26,7 @@ await main(async () => {
   const { prefix, nodes } = cluster;
   await saveArchives({ prefix, docker, containers: nodes.map(({ container }) => container) }, openReport());
   await markDestroyed(cluster, { docker, report: openReport() });
+  // this tells Teardown that it has nothing to mark
+  closeArchives(prefix);
   return 0;
 });

@@ -4,12 +4,13 @@
  */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { wayToBeginEmpty } from '../../../cluster/marker.js';
-import type { Docker } from '../../access/docker.js';
+import { answeringObjects, type Docker } from '../../access/docker.js';
 import { answeringEngines, onlyEngines } from '../../access/engines.js';
 import { storeScripts } from '../../access/image/store-scripts.js';
-import { listServerVolumes, noImage, preferredOrLatest } from '../../access/server-volumes.js';
+import { noImage, preferredOrLatest } from '../../access/server-volumes.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
-import { readArchives, withCurrentKeys, type Archive } from '../../state/archives.js';
+import type { Report } from '../../lib/report.js';
+import { currentArchive, readArchives, withCurrentKeys, type Archive } from '../../state/archives.js';
 import type { Tools } from '../shared/tools.js';
 import { findArchiveOfServers } from './archive-record.js';
 import { runAtStore } from './store-files.js';
@@ -26,27 +27,50 @@ const deadline = 15_000;
  * It only warns on failure, because a broken cluster or store must not block a destroy. If the destroy fails, the
  * cluster's later signs of life void the mark.
  */
-export async function markDestroyed(cluster: HookCluster, { docker, report }: Tools): Promise<void> {
+export async function markDestroyed(cluster: HookCluster, tools: Tools): Promise<void> {
   const { prefix, backup, standbyOf } = cluster;
+  const { docker, report } = tools;
   if (backup === undefined && readArchives(prefix).length === 0) return;
-  const way = `To begin with an empty database then, ${wayToBeginEmpty(cluster)}`;
-  const consequence = `a deploy that finds them may refuse to create cluster ${prefix} again. ${way}`;
-  try {
+  await orWarning(cluster, report, async () => {
     const archive = await findArchiveOfServers({ prefix, docker });
-    if (archive !== undefined) await writeMark(withCurrentKeys(archive, backup?.s3), cluster, docker);
+    if (archive !== undefined) await writeMark(archive, cluster, docker);
     else if (backup !== undefined && standbyOf === undefined)
       report.note(
-        `warning: no server with an archive is left, so no backups are marked as destroyed, and ${consequence}`,
+        `warning: no server with an archive is left, so no backups are marked as destroyed, and ${consequence(cluster)}`,
       );
+  });
+}
+
+/**
+ * For Teardown. Veto closes the archives in backups.json, so an open one belongs to a first deploy that failed before
+ * it had created Veto. Terraform is removing the servers meanwhile, so neither they nor their network are used.
+ */
+export async function markWithoutVeto(cluster: HookCluster, { docker, report }: Tools): Promise<void> {
+  const archive = currentArchive(cluster.prefix);
+  if (archive === undefined) return;
+  const objects = async () => Promise.resolve({ containers: [], volumes: [], networks: [] });
+  await orWarning(cluster, report, async () => writeMark(archive, cluster, { ...docker, objects }));
+}
+
+async function orWarning(cluster: HookCluster, report: Report, work: () => Promise<void>): Promise<void> {
+  try {
+    await work();
   } catch (error) {
     if (!isRefusal(error)) throw error;
-    report.note(`warning: the backups could not be marked as destroyed (${error.message}), so ${consequence}`);
+    report.note(`warning: the backups could not be marked as destroyed (${error.message}), so ${consequence(cluster)}`);
   }
 }
 
+function consequence(cluster: HookCluster): string {
+  return `a deploy that finds them may refuse to create cluster ${cluster.prefix} again. To begin with an empty database then, ${wayToBeginEmpty(cluster)}`;
+}
+
 /** A temporary container writes it, because the servers may be stopped. One machine that reaches the store is enough. */
-async function writeMark(archive: Archive, { prefix, server }: HookCluster, docker: Docker): Promise<void> {
-  const images = (await listServerVolumes(prefix, docker, server.image)).flatMap((one) => one.images);
+async function writeMark(archive: Archive, { prefix, server, backup }: HookCluster, docker: Docker): Promise<void> {
+  const images = [
+    ...(await answeringObjects(prefix, docker)).containers.flatMap(({ image }) => image ?? []),
+    server.image,
+  ];
   const { engines } = await answeringEngines(docker);
   const command = storeScripts.markDestroyed(archive.name);
   const outcomes = await Promise.allSettled(
@@ -54,7 +78,13 @@ async function writeMark(archive: Archive, { prefix, server }: HookCluster, dock
       const image = await preferredOrLatest(engine, images);
       if (image === undefined) throw new UserError(noImage);
       const there = onlyEngines(docker, (one) => one === engine);
-      return runAtStore(archive, command, { prefix, image, docker: there, access: 'rw', deadline });
+      return runAtStore(withCurrentKeys(archive, backup?.s3), command, {
+        prefix,
+        image,
+        docker: there,
+        access: 'rw',
+        deadline,
+      });
     }),
   );
   const failures = outcomes.filter((outcome) => outcome.status === 'rejected');

@@ -3,12 +3,13 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { besideBackupsText } from '../../../cluster/marker.js';
 import { backupsVolume } from '../../../cluster/topology.js';
 import { isRefusal } from '../../lib/errors.js';
-import { archiveFor, type Archive } from '../../state/archives.js';
+import { archiveFor } from '../../state/archives.js';
 import { hasBeginEmptyFlag } from '../../state/deploy-record.js';
 import { findData } from '../backups/find-data.js';
 import { storeText } from '../backups/locate-archive.js';
 import { readNewestArchive, type NewestArchive } from '../backups/newest-archive.js';
 import { requestedRestore } from '../backups/pending-restore.js';
+import type { Store } from '../backups/store-files.js';
 import { isOfStore } from '../backups/unseal-archives.js';
 import type { PendingDeploy } from './pending-deploy.js';
 import { hasRestoredData } from './trial.js';
@@ -17,8 +18,9 @@ import type { RuleFindings } from './walk-rules.js';
 export async function checkOwnBackups(deploy: PendingDeploy): Promise<RuleFindings> {
   const { cluster, docker, report } = deploy;
   const { prefix, backup } = cluster;
-  if (backup === undefined || hasBeginEmptyFlag(prefix)) return {};
-  const where = storeText(backup, prefix);
+  if (hasBeginEmptyFlag(prefix)) return {};
+  // without backup the volume is read, because that setting may have been lost with the shell or the .env that had it
+  const where = storeText(backup ?? {}, prefix);
   const unchecked = (why: string) => ({
     unchecked: [`Whether cluster ${prefix} would begin empty beside its own backups in ${where}: ${why}.`],
     lacksRule: true,
@@ -31,11 +33,11 @@ export async function checkOwnBackups(deploy: PendingDeploy): Promise<RuleFindin
     return unchecked(error.message);
   }
   const volume = backupsVolume(prefix);
-  if (backup.s3 === undefined && !(await docker.engineOf(volume).hasVolume(volume))) return {};
+  if (backup?.s3 === undefined && !(await docker.engineOf(volume).hasVolume(volume))) return {};
   if (!(await deploy.isBuilt())) return unchecked('the image is not built yet');
-  let store: Archive;
+  let store: Store;
   try {
-    store = archiveFor(prefix, backup).archive;
+    store = backup === undefined ? {} : archiveFor(prefix, backup).archive;
   } catch (error) {
     // a review may run without the S3 keys that the deploy gets
     if (report !== undefined || !isRefusal(error)) throw error;
@@ -45,7 +47,8 @@ export async function checkOwnBackups(deploy: PendingDeploy): Promise<RuleFindin
     return judge(cluster, await readNewestArchive(cluster, store, docker), where);
   } catch (error) {
     if (!isOfStore(error)) throw error;
-    if (cluster.beginEmpty !== undefined) return unchecked(error.message);
+    // without a marker, only the store knows whether the value of beginEmpty is new
+    if ((await deploy.marker())?.mayBeginEmpty === true) return unchecked(error.message);
     const reason = `${where} cannot be listed, and may have some: ${error.message}. Fix that first`;
     return { refusals: [besideBackupsText(cluster, reason)] };
   }

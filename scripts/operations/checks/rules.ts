@@ -94,7 +94,7 @@ const table = [
   {
     name: 'own backups',
     about: 'the archives in the backup store',
-    concerns: ({ backup }) => backup !== undefined,
+    concerns: ({ backup, machines }) => backup !== undefined || machines === undefined,
     needs: ['data'],
     check: checkOwnBackups,
   },

@@ -21,7 +21,6 @@ let props: object;
 let backup: { schedule: string; s3: object; recipients: string[] };
 let url: string;
 let refusedFirst: Ended;
-let refusedEmpty: Ended;
 
 /** The request that a recovery begins with, which a policy for only `<path>/*` refuses. */
 const refusal = `the store refuses access (HeadObject on /backups${path})`;
@@ -47,7 +46,6 @@ beforeAll(async () => {
   // it stays in the code through the loss of the cluster
   props = { ...props, beginEmpty: 'the first day' };
   declare(app, props, { restores: false });
-  refusedEmpty = await store.during(app.prefix, async () => app.deploy());
   store.proxy.set({ policy: guidePolicy });
   await store.during(app.prefix, async () => app.mustDeploy());
   url = await credentialsUrl(app);
@@ -62,17 +60,10 @@ afterAll(async () => {
   await app.close();
 });
 
-it('refuses a first deploy that cannot list the store', () => {
+it('refuses a first deploy whose keys allow backups, but not the listing that a recovery needs', () => {
   expect(refusedFirst.status).toBe(1);
   expect(oneLine(refusedFirst)).toContain(
     `cannot be listed, and may have some: the backup store cannot be used: ${refusal}`,
-  );
-});
-
-it('refuses a first deploy whose keys allow backups and no recovery, also with beginEmpty', () => {
-  expect(refusedEmpty.status).toBe(1);
-  expect(oneLine(refusedEmpty)).toContain(
-    `no server was changed: a recovery of this cluster from its backup store would fail: ${refusal}`,
   );
 });
 

@@ -2,7 +2,7 @@ import { beforeEach, expect, it, vi } from 'vitest';
 import type { HookCluster } from '../../../../../cluster/hook-input.js';
 import { openEngines } from '../../../../../scripts/access/engines.js';
 import { RecordsUnansweredError } from '../../../../../scripts/access/server-records.js';
-import { markDestroyed } from '../../../../../scripts/operations/backups/destroy-mark.js';
+import { markDestroyed, markWithoutVeto } from '../../../../../scripts/operations/backups/destroy-mark.js';
 import { writeArchives, type Archive } from '../../../../../scripts/state/archives.js';
 import { container, fakeDocker, fakeEngine, ok, silentReport } from '../../fakes.js';
 import { declared, newHome } from '../tls/world.js';
@@ -27,7 +27,10 @@ beforeEach(() => {
 });
 
 /** The servers are stopped. @param record what their volumes have as the list of archives */
-async function destroy(record: unknown, { problem = '', declaration = {} as Partial<HookCluster> } = {}) {
+async function destroy(
+  record: unknown,
+  { problem = '', declaration = {} as Partial<HookCluster>, mark = markDestroyed } = {},
+) {
   servers.record = record;
   const [marked, notes] = [[] as string[], [] as string[]];
   const engine = fakeEngine((args) => {
@@ -38,7 +41,7 @@ async function destroy(record: unknown, { problem = '', declaration = {} as Part
   });
   const docker = { ...fakeDocker([container(1, { status: 'exited' })], () => ok()), ...openEngines(engine) };
   const report = { ...silentReport(), note: (line: string) => notes.push(line) };
-  await markDestroyed({ ...cluster, ...declaration }, { docker, report });
+  await mark({ ...cluster, ...declaration }, { docker, report });
   return { marked, notes };
 }
 
@@ -75,4 +78,11 @@ it('goes on if the store is down, and says what follows', async () => {
 
 it('goes on if the volumes cannot be read, and says what follows', async () => {
   expect(await destroy(new RecordsUnansweredError('no majority'))).toEqual(warned('no majority'));
+});
+
+it('marks the open archive of a first deploy that has failed, and none that Veto has closed', async () => {
+  writeArchives(cluster.prefix, [archive('01')]);
+  expect(await destroy(undefined, { mark: markWithoutVeto })).toEqual({ marked: [archive('01').name], notes: [] });
+  writeArchives(cluster.prefix, [archive('01', { closed: true })]);
+  expect(await destroy(undefined, { mark: markWithoutVeto })).toEqual({ marked: [], notes: [] });
 });

@@ -29,6 +29,7 @@ interface Given {
   readonly cluster?: Partial<HookCluster>;
   /** What the first server's volume has. @default - there is no volume */
   readonly volume?: 'nothing' | 'data' | 'a copy' | 'a fault';
+  readonly hasBackupsVolume?: boolean;
   readonly marker?: Marker;
   readonly isBuilt?: boolean;
   readonly isReview?: boolean;
@@ -40,7 +41,8 @@ async function checked(listing: readonly string[] | string, given: Given = {}) {
   const volumes = volume === undefined ? [] : [`${prefix}-primary-data`];
   const engine = fakeEngine((args) => {
     const line = args.join(' ');
-    if (line.startsWith('volume ls')) return volumes.join('\n');
+    if (line.startsWith('volume ls'))
+      return [...volumes, ...(given.hasBackupsVolume ? [`${prefix}-backups`] : [])].join('\n');
     if (line.includes('main.restored')) return { exitCode: volume === 'a copy' ? 0 : 1 };
     if (args.at(-1) === 'state')
       return volume === 'a fault'
@@ -101,6 +103,11 @@ describe('a deploy that would create empty data', () => {
     expect(await refusalOf(lost, { volume: 'nothing' })).toContain(newest);
   });
 
+  it('is refused beside the volume of the backups, although the setting backup is forgotten', async () => {
+    const given = { cluster: { backup: undefined }, hasBackupsVolume: true };
+    expect(await refusalOf(lost, given)).toContain(`volume ${prefix}-backups has its archive`);
+  });
+
   it('needs no image if the volume of the backups does not exist', async () => {
     const cluster = declared({ backup: {} });
     expect(await checked('not asked', { cluster, isBuilt: false })).toEqual({});
@@ -129,6 +136,12 @@ describe('beginEmpty', () => {
 
   it('allows nothing with a value that the store knows, although the state is lost', async () => {
     expect(await refusalOf([used('today'), ...lost], { cluster })).toContain('has used up the value of beginEmpty');
+  });
+
+  it('allows nothing while the store cannot be listed, unless the state knows the value to be new', async () => {
+    expect(await refusalOf('no answer', { cluster })).toContain('cannot be listed');
+    const marker = { id: 'ours', mayBeginEmpty: true, objects: [] };
+    expect(await refusalOf('no answer', { cluster, marker })).toBeUndefined();
   });
 
   it('is in the way of no deploy after a destroy', async () => {
