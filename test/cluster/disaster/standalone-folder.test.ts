@@ -167,7 +167,7 @@ it('begins empty only with the flag after a destroy that has found its data lost
   expect(destroyed.status, destroyed.output).toBe(0);
   expect(destroyed.output).toMatch(/no backups are marked as destroyed.*npm start -- --begin-empty/);
   expect((await project.start()).stderr).toContain('must not begin empty');
-  const started = await project.npm('start', '--begin-empty');
+  const started = await project.run('node', ['scripts/run.mjs', 'start', '--begin-empty']);
   expect(started.status, started.output).toBe(0);
   expect(await project.sqlAtPrimary("select to_regclass('orders') is null", 'app')).toBe('t');
 });
