@@ -8,7 +8,7 @@ import type { ClusterSettings } from '../../../../cluster/settings/schema.js';
 export interface Original {
   /** The rules that its servers have. @default - none that answers has any */
   readonly inForce?: AccessPolicy | undefined;
-  /** The roles that can log in. @default - it has no primary that answers */
+  /** The roles that can log in. @default - none of its servers answers SQL */
   readonly logins?: readonly string[] | undefined;
   readonly catalog: Catalog | undefined;
   /** Its servers or the app's code have given `catalog`. Otherwise that is from the settings of this command. */
@@ -42,16 +42,21 @@ type Own = Pick<ClusterSettings, 'allowFrom' | 'roles' | 'tls' | 'requireTls' | 
  * The settings that have to replace the copy's own, because its deploys would otherwise lift a rule.
  *
  * @param policy the result of policyOf()
+ * @param copied the roles in the restored data. One that only the copy declares is no concern of the original
  */
-export function narrowedSettings(own: Own, original: Original, policy: AccessPolicy): Partial<ClusterSettings> {
+export function narrowedSettings(
+  own: Own,
+  original: Original,
+  policy: AccessPolicy,
+  copied: readonly string[],
+): Partial<ClusterSettings> {
   const isWider = !covers(rangesOf(policy), own.allowFrom ?? everywhere);
   const allowFrom = isWider ? [...rangesOf(policy)] : own.allowFrom;
   const changes = Object.entries(own.roles ?? {}).map(([name, role]) => {
     const ranges = rangesOf(policy, name);
     const hasCertificate = policy.roles.some((rule) => rule.name === name && rule.clientCertificate);
-    const declared = original.catalog?.roles.find((one) => one.name === name);
     const change = {
-      ...(role.login !== false && declared?.login !== true && refusesLogin(original, name) && { login: false }),
+      ...(role.login !== false && copied.includes(name) && refusesLogin(original, name) && { login: false }),
       // a second login has the rules of its first
       ...(role.loginFor === undefined && {
         ...(!covers(ranges, role.allowFrom ?? allowFrom ?? everywhere) && { allowFrom: [...ranges] }),

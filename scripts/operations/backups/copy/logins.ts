@@ -49,3 +49,12 @@ export async function changeLogins(
   await runSql(server, [...passwords, ...locked.map((name) => `alter role ${quoted(name)} nologin`)].join(';\n'));
   return locked;
 }
+
+/** The roles that can log in to the copy, and of which it is not known whether the original has locked them out since. */
+export function uncheckedLogins({ logins, catalog }: Original, roles: readonly CopiedRole[]): string[] {
+  if (logins !== undefined) return [];
+  const isDeclared = (role: string) => role === 'app' || catalog?.roles.some(({ name }) => name === role) === true;
+  return roles
+    .filter(({ name, mayLogIn }) => mayLogIn && !isClusterRole(name) && !isDeclared(name))
+    .map(({ name }) => name);
+}

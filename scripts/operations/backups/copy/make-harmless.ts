@@ -17,7 +17,7 @@ import { generateSecrets, type Secrets } from '../../../state/secrets.js';
 import { serverText } from '../../access/send.js';
 import { withFittingPasswords } from '../stored-passwords.js';
 import { narrowedSettings, policyOf, type Original } from './admission.js';
-import { changeLogins, readRoles } from './logins.js';
+import { changeLogins, readRoles, uncheckedLogins } from './logins.js';
 import { stopJobs, withJobSettings, type StoppedJobs } from './stop-jobs.js';
 
 export interface Copying {
@@ -48,7 +48,13 @@ export async function makeHarmless(server: Session, copying: Copying): Promise<S
   const jobs = await stopJobs(server);
 
   const postgresSettings = withJobSettings(settings, original.postgresSettings);
-  save({ ...narrowedSettings(settings, original, policy), ...(postgresSettings && { postgresSettings }) }, secrets);
+  const narrowed = narrowedSettings(
+    settings,
+    original,
+    policy,
+    roles.map(({ name }) => name),
+  );
+  save({ ...narrowed, ...(postgresSettings && { postgresSettings }) }, secrets);
   const rules = hasRules(policy) ? serverText({ revision: Date.now(), policy }, undefined) : '';
   const command = ofNode('finish-copy', kept ? 'keep-passwords' : 'new-passwords').words;
   await runProgram({ session: server, command }, rules);
@@ -62,6 +68,11 @@ export async function makeHarmless(server: Session, copying: Copying): Promise<S
   if (locked.length > 0)
     report.note(
       `these roles cannot log in to the original now, so the copy has them as NOLOGIN: ${someOf(locked.map(shownName), mostNames)}`,
+    );
+  const unchecked = kept ? uncheckedLogins(original, roles) : [];
+  if (unchecked.length > 0)
+    report.note(
+      `warning: no server of the original tells whether these undeclared roles may still log in, and the copy admits them with their former passwords: ${someOf(unchecked.map(shownName), mostNames)}; ALTER ROLE with NOLOGIN locks one out`,
     );
   return jobs;
 }

@@ -4,9 +4,11 @@ import type { ClusterSettings } from '../../../../cluster/settings/schema.js';
 import { declarationRecord } from '../../../access/declaration-record.js';
 import { runningServers } from '../../../access/docker.js';
 import type { Live } from '../../../access/open.js';
+import { readExistingCluster } from '../../../access/read.js';
 import { askAccess } from '../../../access/server-access.js';
 import { readServerRecords } from '../../../access/server-records.js';
-import { findPrimary } from '../../../catalog/session.js';
+import { answeringServers, primaryOf } from '../../../access/view.js';
+import { queryOf } from '../../../catalog/session.js';
 import { InterruptedError } from '../../../lib/errors.js';
 import { declaredSettings } from '../../settings/declared-settings.js';
 import { isAuthorityLine } from '../stored-authority.js';
@@ -45,12 +47,15 @@ export async function readOriginal(live: Live, { settings, ofApp, readStored }: 
 }
 
 async function readLoginNames(live: Live): Promise<string[] | undefined> {
-  const query = await findPrimary(live);
-  const rows = await query?.<{ role: string }>(
+  const view = await readExistingCluster(live, { askEntryPoint: false });
+  const endpoint = (primaryOf(view) ?? answeringServers(view)[0])?.endpoint;
+  if (endpoint === undefined) return undefined;
+  const query = queryOf(live, endpoint);
+  const rows = await query<{ role: string }>(
     `select rolname as role from pg_roles
       where rolcanlogin and (rolsuper or rolconnlimit <> 0) and coalesce(rolvaliduntil, 'infinity') > now()`,
   );
-  return rows?.map(({ role }) => role);
+  return rows.map(({ role }) => role);
 }
 
 async function ifAnswered<T>(question: Promise<T>): Promise<T | undefined> {

@@ -8,6 +8,7 @@ import {
   refusesLogin,
   type Original,
 } from '../../../../../scripts/operations/backups/copy/admission.js';
+import { uncheckedLogins } from '../../../../../scripts/operations/backups/copy/logins.js';
 import { withJobSettings } from '../../../../../scripts/operations/backups/copy/stop-jobs.js';
 
 const settingsOf = (given: Record<string, unknown>) => checkSettings(given, 'test');
@@ -61,7 +62,7 @@ describe('the settings of a copy', () => {
   it('are replaced where they admit more than the original', () => {
     const roles = { shop: {}, shop2: { loginFor: 'shop' }, billing: {}, web: { allowFrom: vpn }, leaver: {} };
     const original = declaring({ roles: { leaver: { login: false } } }, { requiresTls: true });
-    const changes = narrowedSettings(settingsOf({ roles }), original, policy);
+    const changes = narrowedSettings(settingsOf({ roles }), original, policy, Object.keys(roles));
     expect(changes).toEqual({
       allowFrom: office,
       roles: {
@@ -77,10 +78,18 @@ describe('the settings of a copy', () => {
     expect(() => settingsOf(changes)).not.toThrow();
   });
 
+  it('give no login back to a declared role that the original has locked out by hand', () => {
+    const roles = { web: {}, staging: {} };
+    const original = declaring({ roles: { web: {} } }, { logins: [] });
+    expect(narrowedSettings(settingsOf({ roles }), original, noRules, ['web'])).toEqual({
+      roles: { web: { login: false }, staging: {} },
+    });
+  });
+
   it('stay where they admit no more', () => {
     const own = settingsOf({ allowFrom: ['10.1.2.0/24'], tls: true, roles: { shop: { allowFrom: ['10.2.0.1'] } } });
-    expect(narrowedSettings(own, declaring({}), policy)).toEqual({});
-    expect(narrowedSettings(settingsOf({}), declaring({}), noRules)).toEqual({});
+    expect(narrowedSettings(own, declaring({}), policy, ['shop'])).toEqual({});
+    expect(narrowedSettings(settingsOf({}), declaring({}), noRules, [])).toEqual({});
   });
 
   it("get the original's for the schedulers that the copy loads, and keep their own", () => {
@@ -96,9 +105,19 @@ describe('the settings of a copy', () => {
   });
 });
 
-it("a role loses its login if the original's primary refuses it, or else its declaration does", () => {
+it("a role loses its login if the original's server refuses it, or else its declaration does", () => {
   const declared = { roles: { shop: {}, leaver: { login: false } } };
   const refused = (original: Original) => ['shop', 'leaver', 'dropped'].filter((role) => refusesLogin(original, role));
   expect(refused(declaring(declared, { logins: ['shop'] }))).toEqual(['leaver', 'dropped']);
   expect(refused(declaring(declared))).toEqual(['leaver']);
+});
+
+it('the undeclared roles that can log in are unchecked if no server of the original answers', () => {
+  const roles = ['app', 'postgres', 'shop', 'removed', 'group'].map((name) => ({
+    name,
+    mayLogIn: name !== 'group',
+    verifier: null,
+  }));
+  expect(uncheckedLogins(declaring({ roles: { shop: {} } }), roles)).toEqual(['removed']);
+  expect(uncheckedLogins(declaring({}, { logins: [] }), roles)).toEqual([]);
 });
