@@ -12,6 +12,8 @@ import type { Paint } from './format.js';
 /** Seconds. A server checks four times a minute. */
 const longestSilence = 90;
 
+const unreported = 'the server that makes the calls has not reported a check yet; it checks every 15 s';
+
 /** So much of the record `heartbeat` has its revision and none of its URL, which an error could quote. */
 const headBytes = 50;
 
@@ -58,8 +60,8 @@ export async function readCallOutcome(sql: Sql, view: ClusterView, deadline: num
   const answers = await readAnswers(sql, view, deadline);
   const telling = tellingOf(view, answers);
   if (telling?.calling === undefined) return { kind: 'unknown', reasons: [whySilent(view, answers)] };
-  if (telling.called > 0) return { kind: 'arrived', reasons: [] };
-  return { kind: telling.hasFailed ? 'failed' : 'withheld', reasons: telling.faults };
+  if (telling.hasFailed) return { kind: 'failed', reasons: telling.faults };
+  return telling.called > 0 ? { kind: 'arrived', reasons: [] } : { kind: 'withheld', reasons: telling.faults };
 }
 
 async function readAnswers(sql: Sql, view: ClusterView, deadline: number, onUnknown?: OnUnknown): Promise<Answer[]> {
@@ -113,8 +115,7 @@ function tellingOf(view: ClusterView, answers: readonly Answer[]): Answer | unde
 function whySilent(view: ClusterView, answers: readonly Answer[]): string {
   if (answers.length === 0) return 'no server answers';
   const lacking = candidatesOf(view, answers).find(({ stored }) => stored === 0 || stored < newestRevision(answers));
-  if (lacking === undefined)
-    return 'the server that makes the calls has not reported a check yet; it checks every 15 s';
+  if (lacking === undefined) return unreported;
   const has = lacking.stored === 0 ? 'has no URL' : 'lacks the newest URL';
   return `${nameOf(view, lacking.id)} ${has}; ${commandName('start')} sends it`;
 }
@@ -135,7 +136,11 @@ export function heartbeatLines(view: ClusterView, { lastCall, stopped }: Heartbe
 }
 
 /** Pure. */
-export function heartbeatRemarks({ heartbeat }: Pick<ClusterView, 'heartbeat'>): string[] {
+export function heartbeatRemarks({ heartbeat, takenAt }: ClusterView): string[] {
   if (heartbeat === undefined || heartbeat.stopped.length === 0) return [];
-  return [`no call of the heartbeat arrives at present: ${heartbeat.stopped.join('; ')}`];
+  const { stopped, lastCall } = heartbeat;
+  if (!stopped.includes(unreported)) return [`no call of the heartbeat arrives at present: ${stopped.join('; ')}`];
+  // a new primary has no report for some seconds, and no call is overdue then
+  if (lastCall !== null && Date.parse(takenAt) - Date.parse(lastCall.at) <= longestSilence * 1000) return [];
+  return [`it is not known whether the heartbeat makes its calls: ${unreported}`];
 }

@@ -23,7 +23,7 @@ import { storePasswords } from '../backups/stored-passwords.js';
 import { hasCredentials, updateCredentialsAuthority } from '../credentials/write-credentials.js';
 import { applyProtection } from '../protection/protect.js';
 import { updateExtensions } from '../extensions/update-extensions.js';
-import { reportFirstCall } from '../settings/first-call.js';
+import { reportFirstCall, warnOfFailedCall } from '../settings/first-call.js';
 import { applyHeartbeat } from '../settings/heartbeat-url.js';
 import { preferPrimary } from '../leader/prefer.js';
 import { spreadPasswords } from '../shared/spread-passwords.js';
@@ -150,10 +150,11 @@ async function heartbeat(run: Run): Promise<void> {
 }
 
 async function firstCall(run: Run): Promise<void> {
-  if (run.hasNewUrl !== true) return;
-  await reportFirstCall(run);
-  // it may be from before the first call
-  run.healthy = undefined;
+  if (run.hasNewUrl === true) {
+    await reportFirstCall(run);
+    // it may be from before the first call
+    run.healthy = undefined;
+  } else if (run.hook !== undefined && run.cluster.heartbeat !== undefined) await warnOfFailedCall(run);
 }
 
 async function backups({ cluster, hook, site, docker, report }: Run): Promise<void> {

@@ -16,22 +16,40 @@ import type { Run } from '../shared/step.js';
 const deadline = 40_000;
 const queryDeadline = 5_000;
 
+type Calling = Pick<Run, 'cluster' | 'report' | 'withLive'>;
+
 /** Only warns if no call arrives: the cluster is as declared, and the deploy may be urgent. */
-export async function reportFirstCall(run: Pick<Run, 'cluster' | 'report' | 'withLive'>): Promise<void> {
-  const { cluster, report, withLive } = run;
-  const outcome = await withLive(async (live) => awaitOutcome(live, report)).catch((error: unknown): CallOutcome => {
-    if (error instanceof InterruptedError) throw error;
-    return { kind: 'unknown', reasons: [messageOf(error)] };
-  });
+export async function reportFirstCall({ cluster, report, withLive }: Calling): Promise<void> {
+  const outcome = await withLive(async (live) => awaitOutcome(live, report)).catch(unknownAfter);
   const [reasons, status] = [outcome.reasons.join('; '), commandName('status')];
   const risk = 'The receiver may raise no alarm before its first call';
   const lines = {
     arrived: '✓ the first call of the heartbeat has arrived',
-    failed: `warning: the first call of the heartbeat has failed: ${reasons}. ${risk}, so check the URL in ${cluster.heartbeat ?? ''}, and that the servers can reach it`,
+    failed: `warning: the first call of the heartbeat has failed: ${reasons}. ${risk}, so ${fixFor(cluster)}`,
     withheld: `warning: no call of the heartbeat is due yet: ${reasons}. ${risk}, so check later with ${status} that the calls have begun`,
     unknown: `warning: it is not known whether the first call of the heartbeat has arrived: ${reasons}. ${risk}, so check with ${status} that the calls have begun`,
   };
   report.note(lines[outcome.kind]);
+}
+
+/** For a URL that is not new, without waiting. The deploy that has sent it may have failed before its first call. */
+export async function warnOfFailedCall({ cluster, report, withLive }: Calling): Promise<void> {
+  const look = async (live: Live) =>
+    live.sql && readCallOutcome(live.sql, await readExistingCluster(live), queryDeadline);
+  const outcome = await withLive(look).catch(unknownAfter);
+  if (outcome?.kind === 'failed')
+    report.note(
+      `warning: the last call of the heartbeat has failed: ${outcome.reasons.join('; ')}; ${fixFor(cluster)}`,
+    );
+}
+
+function fixFor({ heartbeat = '' }: Calling['cluster']): string {
+  return `check the URL in ${heartbeat}, and that the servers can reach it`;
+}
+
+function unknownAfter(error: unknown): CallOutcome {
+  if (error instanceof InterruptedError) throw error;
+  return { kind: 'unknown', reasons: [messageOf(error)] };
 }
 
 /** A reason to withhold the call may end with the next check, so only the last one is told. */

@@ -138,7 +138,9 @@ describe('one server with poolers and TLS', { concurrent: true }, () => {
     await receiver.next(path);
     // its session stays open on the primary
     await docker('pause', `${pooled.prefix}-rw`);
-    await expectStop(pooled, path, Date.now(), 2 * minute, ['no pooler for writes reaches the primary']);
+    await expectStop(pooled, path, Date.now(), 2 * minute, [
+      'no pooler for writes reaches the primary, or the primary has no free connection',
+    ]);
     const watches = "select application_name from pg_stat_activity where application_name ~ '^pgraft-watch' order by 1";
     const look = async () => pooled.sql('primary', watches);
     await eventually('both pools', look, (names) => names === 'pgraft-watch\npgraft-watch-reads', minute);

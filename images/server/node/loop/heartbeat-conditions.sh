@@ -158,7 +158,7 @@ readonly pool_is_here="
 judge_poolers() {
   local reached=1
   ((poolers == 0)) || reached="$(local_query "$pool_is_here" 2>/dev/null)" || reached=0
-  judge PgraftPoolerCutOff cluster "$reached" 'no pooler for writes reaches the primary'
+  judge PgraftPoolerCutOff cluster "$reached" 'no pooler for writes reaches the primary, or the primary has no free connection'
 }
 
 # judge_followers: a standby cluster has no primary, so its first server that follows makes the calls.

@@ -55,6 +55,14 @@ it('the short status says why no call arrives, and nothing of calls that do', as
 });
 
 it.each([
+  [30, []],
+  [100, [expect.stringContaining('it is not known whether the heartbeat makes its calls')]],
+])('a new primary without a report, %i s after the last call, gives the warnings %j', async (seconds, warnings) => {
+  const heartbeat = await read(server(), server(`checked=${now}`, `called=${now - seconds}`));
+  expect(remarksOf({ ...view, heartbeat })).toEqual([...remarksOf(view), ...warnings]);
+});
+
+it.each([
   [server(`checked=${now - 15}`, `called=${now - 15}`, 'caller=yes'), /^$/],
   [server(`checked=${now - 100}`, `called=${now - 100}`, 'caller=yes'), /has not reported a check/],
   [server(`checked=${now}`), /has not reported a check/],

@@ -131,10 +131,12 @@ describe('a deploy with a new URL', () => {
     expect(world.notes).toEqual([]);
   });
 
-  it('warns at once of a call that has failed', async () => {
-    const { said, looks } = await deploy((revision) => `revision=${revision}\nfailed=yes\nfault=404`);
+  it('warns at once of a call that has failed, and so does a deploy that is repeated', async () => {
+    const { world, site, said, looks } = await deploy((revision) => `revision=${revision}\nfailed=yes\nfault=404`);
     expect(said).toEqual([expect.stringMatching(`^warning: the first call .* has failed: 404.* URL in ${heartbeat}`)]);
     expect(looks).toBe(1);
+    await world.hook(site, 'version');
+    expect(world.notes.at(-1)).toContain('warning: the last call of the heartbeat has failed: 404');
   });
 
   it('says why no call is due', async () => {
