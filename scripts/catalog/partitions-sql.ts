@@ -6,35 +6,62 @@
 import { escapeLiteral as literal } from '../access/sql.js';
 
 /**
- * The partitions and inheritance children, at any depth, of the tables with row security. One that has row security
+ * The partitions and inheritance children, at any depth, of the tables that `top` selects. One that has row security
  * itself is left to its own policies, and a temporary one is out of every other session's reach.
  */
-export const closedPartitionsSql = `
-  with recursive below (id) as (
-    select inhrelid from pg_inherits join pg_class parent on parent.oid = inhparent where relrowsecurity
-    union
-    select inhrelid from pg_inherits join below on id = inhparent
-  )
+const downFrom = (top: string) => `
+  with recursive below (id) as (${top} union select inhrelid from pg_inherits join below on id = inhparent)
   select id from below join pg_class part on part.oid = id where not relrowsecurity and relpersistence <> 't'`;
 
-/** The rights that the groups have on them. Default privileges and the superuser grant in the name of the table's owner. */
-export const openPartitionsSql = `
+const ofRowSecurity =
+  'select inhrelid from pg_inherits join pg_class parent on parent.oid = inhparent where relrowsecurity';
+
+/**
+ * A partition that is detached, as by pg_partman's retention, still has every tenant's rows. So each closed partition is
+ * marked, by a grant that gives the superuser nothing new, and that outlasts a dump and an upgrade. GRANT ALL is no mark.
+ */
+const mayGrant = (privilege: string) =>
+  `coalesce(relacl @> makeaclitem('postgres'::regrole, relowner, '${privilege}', true), false)`;
+const isMarked = `${mayGrant('references')} and not ${mayGrant('select')}`;
+const detached = `select oid from pg_class where ${isMarked} and oid not in (select inhrelid from pg_inherits)`;
+
+/** The tables on which the groups are to have no right. */
+export const closedPartitionsSql = downFrom(`${ofRowSecurity} union ${detached}`);
+
+/** The rights that the groups have on `tables`. Default privileges and the superuser grant in the name of a table's owner. */
+const rightsOn = (tables: string) => `
   select distinct c.oid as relation, nspname, relname, rolname
     from pg_class c join pg_namespace n on n.oid = relnamespace, aclexplode(relacl) join pg_roles r on r.oid = grantee
-   where c.oid in (${closedPartitionsSql}) and grantor = relowner and rolname ~ '^pgraft_(read|write)_'`;
+   where c.oid in (${tables}) and grantor = relowner and rolname ~ '^pgraft_(read|write)_'`;
 
-const revocation = `
-  for one in ${openPartitionsSql} order by 1 loop
+export const openPartitionsSql = rightsOn(closedPartitionsSql);
+
+const closing = (tables: string) => `
+  for one in ${rightsOn(tables)} order by 1 loop
     execute format('revoke all on table %I.%I from %I cascade', one.nspname, one.relname, one.rolname);
+  end loop;
+  for one in select oid::regclass as relation from pg_class where oid in (${tables}) and not ${mayGrant('references')} order by oid loop
+    execute format('grant references on table %s to postgres with grant option', one.relation);
   end loop;`;
 
-/** For our own sessions, in which no event trigger fires. */
-export const closePartitionsSql = `do ${literal(`declare one record; begin ${revocation} end`)}`;
+/** For our own sessions, in which no event trigger fires. A partition loses its mark once its parent has no row security. */
+export const closePartitionsSql = `do ${literal(`
+  declare one record;
+  begin
+    ${closing(closedPartitionsSql)}
+    for one in select oid::regclass as relation from pg_class
+                where ${isMarked} and not relrowsecurity and oid not in (${closedPartitionsSql}) loop
+      execute format('revoke grant option for references on table %s from postgres cascade', one.relation);
+    end loop;
+  end`)}`;
 
 const name = 'pgraft_close_partitions';
 const signature = `pg_catalog.${name}()`;
 
-/** PostgreSQL does not tell the tables of a GRANT. Any other statement matters only if its table has a parent or a child. */
+/**
+ * PostgreSQL does not tell the tables of a GRANT. Any other statement matters only if its table has a parent or a child.
+ * If another session closes the same table, the first attempt waits for it and fails with "tuple concurrently updated".
+ */
 const triggerBody = `
   declare one record;
   begin
@@ -42,7 +69,10 @@ const triggerBody = `
          select from pg_event_trigger_ddl_commands()
           where classid = 'pg_class'::regclass
             and (exists (select from pg_inherits where inhrelid = objid) or exists (select from pg_inherits where inhparent = objid)))
-    then ${revocation}
+    then
+      begin ${closing(downFrom(ofRowSecurity))}
+      exception when internal_error then ${closing(downFrom(ofRowSecurity))}
+      end;
     end if;
   end`;
 

@@ -1,9 +1,11 @@
 /** `readOnly` and `readWrite` do not get around row security through partitions, against the image's PostgreSQL. */
 import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { useCatalogServer } from '../../support/catalog-server.js';
+import { eventually, wide } from '../../support/eventually.js';
+import { holdSession } from '../../support/held-session.js';
 import { docker } from '../../support/shell.js';
 
-const { container, query, deploy, ask } = useCatalogServer('catalog-partitions');
+const { container, endpoint, query, deploy, generatedPassword, ask } = useCatalogServer('catalog-partitions');
 
 const declared = {
   roles: { shop: {}, web: { readWrite: ['shop'] }, analyst: { readOnly: ['shop'] } },
@@ -96,17 +98,44 @@ it("leaves other tables' partitions, a partition with its own row security and a
   expect(await ask('shop', 'shop', text)).toBe('true');
 });
 
-it.each(['disable row level security', 'detach partition invoice_2026'])(
-  'opens a partition with the next deploy after %s, and warns of that',
-  async (action) => {
-    await migrate(`${invoices}; ${policy}; alter table invoice ${action}`);
-    expect(await usable()).toEqual(['invoice']);
-    expect(await deploy(declared)).toContain(
-      'warning: the declaration lets the readers of shop read public.invoice_2026',
-    );
-    expect(await usable()).toEqual(['invoice', 'invoice_2026']);
-  },
-);
+it('opens the partitions with the next deploy after row security is disabled, and warns of that', async () => {
+  await migrate(`${invoices}; ${policy}; alter table invoice disable row level security`);
+  expect(await usable()).toEqual(['invoice']);
+  expect(await deploy(declared)).toContain(
+    'warning: the declaration lets the readers of shop read public.invoice_2026',
+  );
+  await migrate('alter table invoice detach partition invoice_2026');
+  expect(await deploy(declared)).toEqual([]);
+  expect(await usable()).toEqual(['invoice', 'invoice_2026']);
+});
+
+it('keeps a detached partition closed, with its own partitions, until its owner opens it', async () => {
+  await migrate(`${invoices}; ${policy}; create table old partition of invoice default partition by list (tenant);
+    create table old_rest partition of old default; alter table invoice detach partition old;
+    create table plain (); grant all on plain to postgres with grant option`);
+  expect(await deploy(declared)).toEqual([]);
+  expect(await usable()).toEqual(['invoice', 'plain']);
+  await migrate('revoke grant option for references on old from postgres');
+  await deploy(declared);
+  expect(await usable()).toEqual(['invoice', 'old', 'old_rest', 'plain']);
+});
+
+it('fails no statement while another session closes the same partition', async () => {
+  await migrate(`${invoices}; ${policy}; create table one (); create table other ()`);
+  await query('grant select on public.invoice_2026 to pgraft_read_shop', inShop);
+  const first = await holdSession({ ...endpoint, user: 'shop', password: await generatedPassword('shop'), ...inShop });
+  try {
+    await first.ask('begin; grant select on one to app');
+    const second = ask('shop', 'shop', "grant select on other to app; select 'done'");
+    const waiting = async () => query('select from pg_locks where not granted');
+    await eventually('the second session to wait', waiting, (rows) => rows.length > 0, wide);
+    await first.ask('commit');
+    expect(await second).toBe('done');
+  } finally {
+    await first.close();
+  }
+  expect(await usable()).toEqual(['invoice', 'one', 'other']);
+});
 
 it.each([
   ['is disabled', 'alter event trigger pgraft_close_partitions disable'],
@@ -137,7 +166,7 @@ it("runs no other event trigger with the superuser's rights", async () => {
 it('is in no dump, so that the owner can restore one, after which the partitions are closed', async () => {
   await migrate(`${invoices}; ${policy}`);
   for (const option of ['', '--binary-upgrade'])
-    expect(await inServer(`pg_dump -U postgres ${option} shop`)).not.toContain('pgraft_close_partitions');
+    expect(await inServer(`pg_dump -U postgres ${option} shop`)).not.toMatch(/^(?!--).*pgraft_close_partitions/m);
   await inServer('pg_dump -U shop --no-acl --format custom --file /tmp/shop.dump shop');
   await migrate('drop table invoice');
   await inServer('pg_restore -U shop --exit-on-error --clean --if-exists --dbname shop /tmp/shop.dump');
