@@ -42,8 +42,8 @@ export class SettingsError extends Error {
  */
 export function checkSettings(settings: Readonly<Record<string, unknown>>, source: string): ClusterSettings {
   // the result of parseSettings() has `backup: false` in this form
-  const { declinesBackup, ...values } = settings;
-  if (declinesBackup === true) values['backup'] ??= false;
+  const { declinesBackup, ...rest } = settings;
+  const values: typeof settings = declinesBackup === true ? { ...rest, backup: rest['backup'] ?? false } : rest;
   const defaults: Readonly<Record<string, unknown>> = schema.parse({});
   // `values` may come from parseSettings(), whose defaults must not count as the user's choices
   const isChosen = (key: string, value: unknown) =>

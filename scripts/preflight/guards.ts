@@ -5,7 +5,7 @@ import type { HookCluster } from '../../cluster/hook-input.js';
 import { portOf, type Endpoint } from '../../cluster/endpoints.js';
 import { endpointLabel, healthLabel, type Machine } from '../../cluster/hosts.js';
 import { statePath } from '../../cluster/state-path.js';
-import { variableOf, type ClusterSettings } from '../../cluster/settings/schema.js';
+import { variableOf, type Key } from '../../cluster/settings/schema.js';
 import { clusterLabel, exportersOf, hostPorts, type ClusterTopology } from '../../cluster/topology.js';
 import { isDeployUnfinished } from '../state/deploy-record.js';
 import { onEachMachine } from './each-machine.js';
@@ -149,7 +149,7 @@ export function reservedObstacles(reserved: ReadonlyMap<string, readonly number[
   });
 }
 
-function settingName(key: keyof ClusterSettings, { ownStack }: Declared): string {
+function settingName(key: Key, { ownStack }: Declared): string {
   return ownStack ? `the prop ${key}` : variableOf(key);
 }
 

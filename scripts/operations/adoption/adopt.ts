@@ -5,7 +5,7 @@ import { firstPort, portOf, portsInside } from '../../../cluster/endpoints.js';
 import { hostsOf, isActive, type Hosts, type Machine } from '../../../cluster/hosts.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
-import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
+import { variableOf, type ClusterSettings, type Key } from '../../../cluster/settings/schema.js';
 import { stalePath, statePath } from '../../../cluster/state-path.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import {
@@ -159,14 +159,11 @@ function existingParts({ hosts, poolers = [], exporter }: Found) {
   return { hosts, ...(poolers.length === 0 && { pooler: false }), ...(exporter === undefined && { exporter: false }) };
 }
 
-function variablesOf(settings: Partial<Record<keyof ClusterSettings, unknown>>): Record<string, string> {
+function variablesOf(settings: Partial<Record<Key, unknown>>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(settings)
       .filter(([, value]) => value !== undefined)
-      .map(([key, value]) => [
-        variableOf(key as keyof ClusterSettings),
-        typeof value === 'string' ? value : JSON.stringify(value),
-      ]),
+      .map(([key, value]) => [variableOf(key as Key), typeof value === 'string' ? value : JSON.stringify(value)]),
   );
 }
 

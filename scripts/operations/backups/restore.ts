@@ -5,7 +5,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageSettings, imageTag } from '../../../cluster/image-tag.js';
 import { isPackagePath } from '../../../cluster/package-names.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
-import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
+import { variableOf, type ClusterSettings, type Key } from '../../../cluster/settings/schema.js';
 import { anySubnet } from '../../../cluster/settings/subnet.js';
 import {
   clusterLabel,
@@ -149,7 +149,7 @@ export async function prepareRestore(
   const save = (changes: Partial<ClusterSettings>, secrets: Secrets) => {
     rememberSettings(as, changes);
     for (const [key, value] of Object.entries(changes)) {
-      const name = variableOf(key as keyof typeof changes);
+      const name = variableOf(key as Key);
       const text = Array.isArray(value) ? value.join(',') : JSON.stringify(value);
       if (process.env[name]) process.env[name] = variables[name] = text;
     }

@@ -34,7 +34,9 @@ describe('the setting hosts', () => {
 
   it('turns protectData on, unless a source says otherwise', () => {
     expect(checkSettings({ hosts }, 'code').protectData).toBe(true);
-    expect(parseSettings({ recordedHosts: () => ({ 1: hosts[1] }) }).protectData).toBe(true);
+    expect(parseSettings({ recordedHosts: () => ({ 1: { ssh: hosts[1], address: '192.0.2.1' } }) }).protectData).toBe(
+      true,
+    );
     expect(checkSettings({ hosts, protectData: false }, 'code').protectData).toBe(false);
     expect(parseSettings({ context: { hosts }, remembered: () => ({ protectData: false }) }).protectData).toBe(false);
     expect(checkSettings({}, 'code').protectData).toBe(false);
