@@ -17,6 +17,9 @@ import { checkIndex, checkTable, checkVisibilityMap, type Prefixes } from './str
 /** initdb's objects have lower oids. */
 const firstUserOid = 16384;
 
+const olderImage =
+  "a server has the image of 0.4.0 or earlier, so the comparison of rows cannot keep a table owner's functions from reading everything";
+
 export interface DatabaseCheck {
   /** The oids of the tables that must not be read (stored-pages.ts). */
   readonly spared: readonly number[];
@@ -53,10 +56,12 @@ export async function checkDatabase(
         );
       // without a standby, no reader is called
       if (standbys.every((standby) => scans.get(standby))) await checkWith(scanReader(database));
-      else
+      else {
+        inspection.limits.push(olderImage);
         await withInstalled(inspection, queryFunction(database.oid), subject, async () =>
           checkWith(queryReader(database)),
         );
+      }
     });
   });
 }

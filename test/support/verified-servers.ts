@@ -82,7 +82,7 @@ export function useVerification({ container, endpoint, open, query }: ReturnType
         saveFindings: async () => Promise.resolve(),
       },
     );
-    return { findings: inspection.findings, gaps: inspection.gaps };
+    return { findings: inspection.findings, gaps: inspection.gaps, limits: inspection.limits };
   }
 
   return { addStandby, verify };

@@ -64,9 +64,11 @@ describe.each([
       const files = (await query(filesSql)).map(({ path }) => String(path));
       const { container } = await addStandby(images[image], `LC_ALL=C sed -i s/DCBA/DCB0/ ${files.join(' ')}`);
 
-      const { findings, gaps } = await verify();
+      const { findings, gaps, limits } = await verify();
 
       expect(gaps).toEqual([]);
+      const isMixed = image !== primary;
+      expect(limits).toEqual(isMixed ? [expect.stringContaining('a server has the image of 0.4.0 or earlier')] : []);
       expect(findings.map(({ server, check, relation, row }) => [server, check, relation, row])).toEqual(
         [...rows, ['long', '(0,1)'], ['tickets', undefined]].map(([name, row]) => [
           container,

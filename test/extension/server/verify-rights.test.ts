@@ -61,7 +61,7 @@ it("compares rows and sequences without running an owner's function as another r
   expect(await ask('shop', 'shop', tables)).toBe('1');
   const standby = await addStandby(ensureImage());
 
-  expect(await verify()).toEqual({ findings: [], gaps: [] });
+  expect(await verify()).toMatchObject({ findings: [], gaps: [] });
 
   // the standby has no other client, so its log also shows that the check of the index ran
   expect(await callersOn(standby.container)).toEqual(['shop']);
