@@ -56,7 +56,7 @@ it('the short status says why no call arrives, and nothing of calls that do', as
 
 it.each([
   [30, []],
-  [100, [expect.stringContaining('it is not known whether the heartbeat makes its calls')]],
+  [100, [expect.stringContaining('it is not known whether the heartbeat makes its calls') as string]],
 ])('a new primary without a report, %i s after the last call, gives the warnings %j', async (seconds, warnings) => {
   const heartbeat = await read(server(), server(`checked=${now}`, `called=${now - seconds}`));
   expect(remarksOf({ ...view, heartbeat })).toEqual([...remarksOf(view), ...warnings]);

@@ -7,7 +7,7 @@ import { writeArchives, type Archive } from '../../../../../scripts/state/archiv
 import { container, fakeDocker, fakeEngine, ok, silentReport } from '../../fakes.js';
 import { declared, newHome } from '../tls/world.js';
 
-const servers = vi.hoisted(() => ({ record: undefined as unknown }));
+const servers = vi.hoisted((): { record: unknown } => ({ record: undefined }));
 
 vi.mock('../../../../../scripts/access/server-records.js', async (original) => ({
   ...(await original<object>()),
@@ -26,11 +26,14 @@ beforeEach(() => {
   newHome();
 });
 
+interface Circumstances {
+  readonly problem?: string;
+  readonly declaration?: Partial<HookCluster>;
+  readonly mark?: typeof markDestroyed;
+}
+
 /** The servers are stopped. @param record what their volumes have as the list of archives */
-async function destroy(
-  record: unknown,
-  { problem = '', declaration = {} as Partial<HookCluster>, mark = markDestroyed } = {},
-) {
+async function destroy(record: unknown, { problem = '', declaration = {}, mark = markDestroyed }: Circumstances = {}) {
   servers.record = record;
   const [marked, notes] = [[] as string[], [] as string[]];
   const engine = fakeEngine((args) => {
