@@ -96,6 +96,8 @@ async function runsOn(server: string): Promise<string[]> {
     select distinct 'cron ' || jobid from cron.job_run_details where start_time > '${moment}' union all
     select 'timescale ' || job_id from _timescaledb_internal.bgw_job_stat where job_id >= 1000 and last_start > '${moment}'`;
   const inEvents = `select 'partman ' || parent_table from partman.part_config where maintenance_last_run > '${moment}'`;
+  // pg_partman's launcher rests for ten minutes if one of its workers ends before it has seen that worker start
+  await project.sql(server, 'select partman.run_maintenance()', 'events');
   const lines = [await project.sql(server, inShop, 'shop'), await project.sql(server, inEvents, 'events')];
   return lines.flatMap((text) => text.split('\n').filter(Boolean)).sort();
 }
