@@ -135,6 +135,7 @@ it('does not begin empty on an empty machine, but comes back with a private key,
   await store.leave(app.prefix);
   await site.loseMachine('cdktf.out', 'terraform.platform.tfstate');
   declare(app, props, { restores: false });
+  await app.terraform('init', '-input=false');
   const forgotten = await store.during(app.prefix, async () => app.deploy());
   expect(oneLine(forgotten)).toMatch(
     /has used up the value of beginEmpty\. To restore it from its backups, set restoreFrom/,
