@@ -46,7 +46,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
         'extension/net',
         'absence damage detection dial membership past presence slow-syncs snapshots truncation voter',
       ),
-      ...inside('faults', 'held-wal partial-majority past removed-server short-history worker-slots'),
+      ...inside('faults', 'held-wal partial-majority past removed-server short-history vacuum worker-slots'),
     ],
   },
   deploys: {

@@ -19,7 +19,7 @@ export const suites: readonly Suite[] = [
       ...inside('extension/node', 'damaged-log lifecycle logs refusal rejoin'),
       ...inside('extension/server', 'bare-majority disk-space health held-up three-servers'),
       ...inside('extension/server', 'consumer-limit logical-slots slot-copies preferred-primary report-replica'),
-      ...inside('faults', 'held-wal hung-processes moving-vote partial-majority past removed-server stalls'),
+      ...inside('faults', 'held-wal hung-processes moving-vote partial-majority past removed-server stalls vacuum'),
     ],
   },
   {

@@ -28,6 +28,7 @@
 #include "server/settings.h"
 #include "server/shared.h"
 #include "server/slots.h"
+#include "server/vacuum_counters.h"
 #include "server/wal_end.h"
 #include "server/wal_hold.h"
 
@@ -110,6 +111,7 @@ act(PgraftTick *tick, PgraftDecision decision)
 			pgraft_step_expect(tick, decision.node_id, decision.term);
 			break;
 		case PGRAFT_FOLLOW:
+			pgraft_counters_forget();
 			if (EnableHotStandby)
 				pgraft_step_follow(tick, decision.node_id, decision.term);
 			else

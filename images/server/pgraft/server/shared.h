@@ -19,6 +19,7 @@
 #include "core/return_policy.h"
 #include "core/state_machine.h"
 #include "net/status.h"
+#include "server/counter_sweep.h"
 
 typedef struct PgraftRoleStatus
 {
@@ -144,6 +145,7 @@ typedef struct PgraftShared
 	int32_t transfer_to;					  /* requests a leadership transfer; 0: none */
 	PgraftStall stall;						  /* as leader; private to the role worker */
 	bool slots_resumed;						  /* the slots of the server's previous run */
+	bool counters_forgotten;				  /* vacuum_counters.h; private to the role worker */
 	bool own_wal_has_gap;					  /* own_wal.h; private to the role worker */
 	int sync_generation;					  /* of the newest include file */
 	uint64 barrier_reached;					  /* ticket; wake the consensus worker after a change */
@@ -151,6 +153,10 @@ typedef struct PgraftShared
 	int n_lags;
 	PgraftLag lags[PGRAFT_MAX_NODES]; /* of the streaming standbys, as of the last tick */
 	PgraftReport report;			  /* our position, for the term we are frozen for or follow */
+
+	/* private to the worker "pgraft way in", whose processes run one after another */
+	int64 next_way_in_check_ms;
+	PgraftSweep sweep;
 
 	/* written by any process, under OidGenLock */
 	bool object_ids_skipped;

@@ -9,6 +9,9 @@
  *
  * The worker is registered at startup, so it keeps its slot of max_worker_processes between checks, however many workers
  * other extensions start.  The postmaster starts it again only after an exit with status 1.
+ *
+ * Between two checks, the slot also serves the sweep of counter_sweep.h, which needs a new process for each database.  So
+ * the worker is restarted after a second, and waits without a connection until it has work.
  */
 #include "postgres.h"
 
@@ -19,24 +22,29 @@
 #include "libpq/scram.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
+#include "postmaster/interrupt.h"
 #include "storage/fd.h"
 #include "storage/ipc.h"
-#include "storage/latch.h"
 #include "tcop/tcopprot.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/snapmgr.h"
-#include "utils/wait_event.h"
 
+#include "net/clock.h"
+#include "server/counter_sweep.h"
 #include "server/gate.h"
+#include "server/latch_wait.h"
 #include "server/settings.h"
+#include "server/shared.h"
 #include "server/way_in.h"
 
 PGDLLEXPORT _Noreturn void pgraft_way_in_main(Datum arg);
 
 #define WORKER_NAME		"pgraft way in"
-#define CHECK_SECONDS	10
+#define RESTART_SECONDS 1
+#define CHECK_MS		10000
 #define COMMITS_POLL_MS 100
+#define WORK_POLL_MS	1000
 #define PASSWORD_SIZE	1024
 
 static emit_log_hook_type previous_log_hook;
@@ -80,7 +88,7 @@ pgraft_way_in_install(void)
 		.bgw_function_name = "pgraft_way_in_main",
 		.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION,
 		.bgw_start_time = BgWorkerStart_RecoveryFinished,
-		.bgw_restart_time = CHECK_SECONDS,
+		.bgw_restart_time = RESTART_SECONDS,
 	};
 
 	RegisterBackgroundWorker(&worker);
@@ -88,17 +96,31 @@ pgraft_way_in_install(void)
 	emit_log_hook = hide_regular_exit;
 }
 
-static void
-await_open_commits(void)
+static bool
+check_is_due(void)
 {
-	const uint32 wait_event = WaitEventExtensionNew("PgraftWayIn");
+	return pgraft_now_ms() >= pgraft_shared->next_way_in_check_ms;
+}
 
-	while (!pgraft_commits_open())
+/* Exits at a shutdown, without the FATAL message that die() would log. */
+static void
+await_work(void)
+{
+	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
+	pqsignal(SIGHUP, SignalHandlerForConfigReload);
+	BackgroundWorkerUnblockSignals();
+	while (!ShutdownRequestPending && !(pgraft_commits_open() && (check_is_due() || pgraft_sweep_is_due())))
 	{
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, COMMITS_POLL_MS, wait_event);
-		ResetLatch(MyLatch);
-		CHECK_FOR_INTERRUPTS();
+		pgraft_latch_wait("PgraftWayIn", pgraft_commits_open() ? WORK_POLL_MS : COMMITS_POLL_MS);
+		if (ConfigReloadPending)
+		{
+			ConfigReloadPending = false;
+			ProcessConfigFile(PGC_SIGHUP);
+		}
 	}
+	pqsignal(SIGTERM, die);
+	if (ShutdownRequestPending)
+		proc_exit(1);
 }
 
 /* Reads the SQL script that is installed with the extension. */
@@ -193,12 +215,10 @@ pgraft_worker_connect(void)
 		SetConfigOption(session_settings[i][0], session_settings[i][1], PGC_SUSET, PGC_S_SESSION);
 }
 
-void
-pgraft_way_in_main(Datum arg)
+static void
+check(void)
 {
-	pqsignal(SIGTERM, die);
-	BackgroundWorkerUnblockSignals();
-	await_open_commits();
+	pgraft_shared->next_way_in_check_ms = pgraft_now_ms() + CHECK_MS;
 	pgraft_worker_connect();
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
@@ -209,5 +229,15 @@ pgraft_way_in_main(Datum arg)
 	SPI_finish();
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+}
+
+void
+pgraft_way_in_main(Datum arg)
+{
+	await_work();
+	if (check_is_due())
+		check();
+	else
+		pgraft_sweep_continue(pgraft_shared->next_way_in_check_ms);
 	proc_exit(1);
 }
