@@ -34,7 +34,8 @@ describe('a database with a failover slot', () => {
   it('keeps the slot and its copies when a drop is refused', async () => {
     const { primary } = site;
     const connect = (...command: string[]) => docker(['exec', '--detach', primary.hostname, ...command]);
-    const sessions = "FROM pg_stat_activity WHERE datname = 'shop' AND usename = 'postgres'";
+    const sessions =
+      "FROM pg_stat_activity WHERE datname = 'shop' AND usename = 'postgres' AND backend_type <> 'pgraft way in'";
     expect(asRole('other', 'DROP DATABASE shop')).toContain('must be owner');
 
     connect('psql', '-U', 'postgres', '-d', 'shop', '-c', 'SELECT pg_sleep(100)');
