@@ -171,6 +171,10 @@ export const pressure = z.object({
   transactionAge: z.number().optional(),
   /** The disk of its data; null if its image does not measure that. */
   volume: z.object({ freeBytes: bytes, sizeBytes: bytes }).nullish(),
+  /** On the primary: the id of the server whose full disk makes all writes fail; null while writes go on. */
+  belowFloor: z.number().nullish(),
+  /** On the primary: the subscriptions that wait for room on the disks. */
+  waitingSubscriptions: z.array(z.string()).optional(),
   /** The free bytes that a clone of this server would need, and those that its data takes; null if not measured. */
   clone: z.object({ neededBytes: bytes, dataBytes: bytes }).nullish(),
   /** In MiB, if the default `shared_buffers` is at most half of what a new cluster would get on this machine. */

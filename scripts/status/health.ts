@@ -24,6 +24,7 @@ import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
 import { afterFence, fenceMeaning, followerProblem, siteProblems, standbyOf } from './standby.js';
 import { startingProblem, votesWhileStarting } from './starting-standby.js';
+import { floorProblems } from './storage.js';
 import { outsideProblems } from './takeover.js';
 import { busyProblem, uncheckedProblems } from './unchecked.js';
 import { upgradeProblems } from './upgrade.js';
@@ -50,7 +51,7 @@ export function problemsOf(view: ClusterView): string[] {
 
 /** As problemsOf(), with names as the servers have them. */
 export function unescapedProblemsOf(view: ClusterView): string[] {
-  return problemsWith(view, [...outsideProblems(view), ...noDataProblems(view)]);
+  return problemsWith(view, [...floorProblems(view), ...outsideProblems(view), ...noDataProblems(view)]);
 }
 
 /** Empty volumes do not tell a loss from a first deploy, nor whether they belong to a standby cluster. */

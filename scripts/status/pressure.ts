@@ -55,7 +55,11 @@ const query = `
        order by s.wait_event is not distinct from 'ClientWrite' desc, s.xact_start limit 1)) where standby
   ) as replay, (
     select max(age(datfrozenxid)) from pg_database
-  ) as "transactionAge", (
+  ) as "transactionAge",
+  nullif(current_setting('pgraft.below_floor', true), '')::int as "belowFloor", (
+    select coalesce(json_agg(distinct subname), '[]')
+      from pg_stat_subscription join pg_stat_activity using (pid) where wait_event = 'PgraftRoom'
+  ) as "waitingSubscriptions", (
     select json_build_object('freeBytes', gauge[1], 'sizeBytes', gauge[2]) from gauges where gauge[2] > 0
   ) as volume, (
     -- images/server/node/data/clone-room.sh

@@ -7,6 +7,11 @@ import { standbyOf } from './standby.js';
 /** As the alerts in monitoring/alerts.yml. */
 const limits = { freeShare: 0.1, transactionAge: 1e9 };
 
+/** As images/server/pgraft/core/room.c. */
+const highestFloor = 256 * 1024 ** 2;
+const remedy =
+  'drop or truncate a table, remove other files, or grow the disk (docs/guide/data-disk.md#grow-a-disk), but never delete files in pg_wal';
+
 /** The Storage block; empty if no server was asked. */
 export function storageLines(view: ClusterView): string[] {
   const width = Math.max(0, ...view.nodes.map(({ container }) => container.length));
@@ -19,14 +24,33 @@ export function storageLines(view: ClusterView): string[] {
   });
 }
 
+/** No server has a problem of its own then, so a deploy can still replace each of them. */
+export function floorProblems(view: ClusterView): string[] {
+  const readings = readingsOf(view);
+  return readings.flatMap(({ belowFloor }) => {
+    if (typeof belowFloor !== 'number') return [];
+    const server = findNode(view, belowFloor)?.container ?? `node ${belowFloor}`;
+    const free = readings.find(({ id }) => id === belowFloor)?.volume?.freeBytes ?? 0;
+    return free > highestFloor
+      ? `writes fail with the error 53100, because the WAL that ${server} has yet to receive and replay would fill the ${sizeText(free)} that its disk has left; they return by themselves once it has caught up, or has a larger disk`
+      : `writes fail with the error 53100, because the disk of ${server} is nearly full; they return by themselves once there is room: ${remedy}`;
+  });
+}
+
 export function storageRemarks(view: ClusterView): string[] {
   const readings = readingsOf(view);
   const full = readings.flatMap(({ container, volume }) =>
     volume && volume.freeBytes < limits.freeShare * volume.sizeBytes
       ? `${container}: its disk has ${sizeText(volume.freeBytes)} of ${sizeText(volume.sizeBytes)} left, ` +
-        `and the server stops when it is full; make room, but never delete files in pg_wal`
+        `and writes fail when it is nearly full and the majority needs it; ${remedy}`
       : [],
   );
+  const waiting = readings
+    .flatMap(({ waitingSubscriptions = [] }) => waitingSubscriptions)
+    .map(
+      (name) =>
+        `the subscription ${name} waits for more room on the disks, and its publisher keeps WAL for it meanwhile; ${remedy}`,
+    );
   // the catalog is the same on all
   const age = Math.max(0, ...readings.map(({ transactionAge = 0 }) => transactionAge));
   const find = `${commandName('psql', '-- -c')} "select datname, age(datfrozenxid) from pg_database"`;
@@ -37,6 +61,7 @@ export function storageRemarks(view: ClusterView): string[] {
   const small = `shared_buffers is sized for shared machines; if the servers have theirs to themselves, write into postgresSettings: "shared_buffers": "${advised}MB"`;
   return [
     ...full,
+    ...waiting,
     // a clone and a vacuum need a primary
     ...(standbyOf(view) === undefined ? [...cloneRemarks(view), ...(age >= limits.transactionAge ? [old] : [])] : []),
     ...(advised === Infinity ? [] : [small]),

@@ -55,11 +55,13 @@ it('R21: leadership goes to a server that has space, no write is lost, and nothi
     fill(first, 40);
     await first.logs(`leadership is to go to node ${third.id}`);
     await third.shows({ role: 'primary', writable: true }, 10_000);
+    // writes need one standby that is above its floor (R52)
+    second.exec(['rm', `${disk}/filler`]);
     await goesOn();
   } finally {
     await load.end();
   }
-  for (const server of [first, second]) server.exec(['rm', `${disk}/filler`]);
+  first.exec(['rm', `${disk}/filler`]);
   expect((await serving(group, 60_000)).primary).toBe(third);
   const { rows } = await third.query<Range>(rangesQuery);
   expect(findLost(load.writes.filter(isAcknowledged), rows)).toEqual([]);

@@ -38,7 +38,7 @@ beforeAll(async () => {
 });
 saveLogsOfFailed('runaway', () => cluster);
 afterEach(async () => {
-  for (const server of cluster.servers) await server.onVolume('rm -f filler');
+  for (const server of cluster.servers) await server.onVolume('rm -f filler filler2');
 });
 afterAll(async () => {
   await load.end();
@@ -195,6 +195,64 @@ describe('R52: a statement that does not fit', () => {
       scripts.close();
     }
     await expectWritesGoOn();
+  });
+});
+
+describe('R52: standbys that the majority needs', () => {
+  it('refuse small transactions at their floor, and a DROP brings writes back', async () => {
+    const since = new Date();
+    await run(primary, `CREATE TABLE event (i int, v text); CREATE TABLE old_event AS ${rows(45)}`);
+    // These keep the checkpoints from making room.
+    const slot = (how: string) => Promise.all([one, other].map(async (standby) => standby.query(`SELECT pg_${how}`)));
+    for (const standby of [one, other]) await leave(standby, reserve / 2 + 10);
+    await slot("create_physical_replication_slot('keeper', true)");
+    const scripts = openCheckout(cluster);
+    try {
+      const inserts = async () => {
+        for (let n = 0; n < 100; n++) await primary.query(`INSERT INTO event ${rows(0.5)}`, [], application);
+      };
+      await expectEnded(inserts(), [one, other]);
+      for (const standby of [one, other]) await standby.onVolume('fallocate --length 12M filler2');
+      const { output } = await scripts.npm('status');
+      expect(output.replaceAll(/\s+/g, ' ')).toMatch(/writes fail with the error 53100, because the disk of \S+ is/);
+      await run(primary, 'DROP TABLE old_event, event');
+      await expectWritesGoOn();
+    } finally {
+      scripts.close();
+      await slot("drop_replication_slot('keeper')");
+    }
+    await expectNoFullDisk(since);
+  });
+
+  it('give back their WAL by themselves, so that writes return', async () => {
+    await primary.query("SELECT pg_create_physical_replication_slot('keeper', true)");
+    await run(primary, `CREATE TABLE big AS ${rows(100)}`);
+    await run(primary, 'DROP TABLE big');
+    for (const standby of [one, other]) await leave(standby, reserve / 2 - 10);
+    await becomesTrue(primary, "current_setting('pgraft.below_floor') <> ''");
+    await primary.query("SELECT pg_drop_replication_slot('keeper')");
+    await expectWritesGoOn();
+  });
+
+  it('refuse no UPDATE of nearly empty pages while they are behind', async () => {
+    await run(primary, `CREATE TABLE job AS SELECT generate_series(1, 70000) AS i, repeat('x', 80) AS state`);
+    await run(primary, "DELETE FROM job WHERE ctid::text NOT LIKE '%,1)'");
+    await run(primary, 'VACUUM job');
+    const replay = (how: string) =>
+      Promise.all([one, other].map(async (at) => at.query(`SELECT pg_wal_replay_${how}()`)));
+    for (const standby of [one, other]) await leave(standby, reserve + 200);
+    await replay('pause');
+    try {
+      await run(primary, `CREATE TABLE big AS ${rows(58)}`);
+      await primary.query('CHECKPOINT', [], undefined, deadline);
+      await run(primary, "UPDATE job SET state = 'done'; SELECT pg_sleep(1)");
+      await expect(run(primary, `INSERT INTO big ${endless}`)).rejects.toMatchObject({
+        detail: expect.stringMatching(/has \d{3} MB free, and needs \d{2,3} MB for its backlog/) as string,
+      });
+    } finally {
+      await replay('resume');
+    }
+    await run(primary, 'DROP TABLE big, job');
   });
 });
 

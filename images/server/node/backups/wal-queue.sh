@@ -4,11 +4,11 @@
 # archive_command cannot decide that, because it hangs for minutes when the store does. Sizes are in MiB.
 
 readonly least_queue=64 # a smaller one is not worth a gap
-readonly overdraft=64   # into the reserve; a statement that the reserve refuses stays well above that
+readonly overdraft=48   # into the reserve: above the floor, and well below where the reserve ends a statement
 readonly least_margin=512 most_margin=2048
 readonly status_dir="$data_dir/pg_wal/archive_status"
 stall_ms=20000          # a store that takes no file for so long is taken to be down
-queue_head='' queue_head_since=0 checkpointer=''
+queue_head='' queue_head_since=0
 
 # The first column is the size of the queue that nothing else keeps on the disks. The second is how much WAL has been
 # written since the store took its last file, if it has refused one since. That leaves out earlier timelines: a promotion
@@ -95,8 +95,5 @@ drop_wal_queue() {
   printf '%s\n' "${queue[@]%.ready}" | perl -nle 'rename "$_.ready", "$_.done"'
   note "the archive has a gap, because this server gave up ${#queue[@]} segments of WAL, which the backup store did not take, \
 when $1; no restore can reach a time between the start of that gap and the end of the next backup"
-  [[ -z "$checkpointer" ]] || ! is_alive "$checkpointer" || return 0
-  # The standbys learn of the first checkpoint before its files are gone, so they need a second one.
-  local_query 'SET statement_timeout = 0; CHECKPOINT; SELECT pg_sleep(3); CHECKPOINT' >/dev/null &
-  checkpointer=$!
+  begin_checkpoints
 }

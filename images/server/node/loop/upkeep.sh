@@ -13,6 +13,7 @@ run_upkeep() {
       watch_wal_queue || true
     done
     update_wal_limits || true
+    remove_spare_wal || true
     watch_full_disk || true
     watch_takeover || true
     end_dead_clients || true

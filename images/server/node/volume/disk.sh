@@ -76,6 +76,11 @@ measure_room() {
   ((reserve_bytes <= 512 * megabyte)) || reserve_bytes=$((512 * megabyte))
 }
 
+# is_inside_reserve: false also if the free space is unknown.
+is_inside_reserve() (
+  measure_room 2>/dev/null && ((free_bytes < reserve_bytes))
+)
+
 # remove_temporary_files: those of queries and of temporary tables. PostgreSQL would remove both, but only at its start.
 remove_temporary_files() {
   [[ -d "$data_dir/base" ]] || return 0

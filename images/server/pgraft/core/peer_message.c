@@ -12,6 +12,7 @@
  *	 and the others as in peer_membership.c, peer_rows.c and peer_past.c
  *
  * PRESENT has last_type in the place of sent_at_ms.  Every version accepts any such value there, and the first ignore it.
+ * In the same way, ROOM has the size of the reserve there.
  */
 #include "core/peer_message.h"
 
@@ -78,7 +79,7 @@ in_range(const PgraftPeerMessage *message)
 		case PGRAFT_PEER_ABSENT:
 			return message->term > 0 && message->seq == 0;
 		case PGRAFT_PEER_ROOM:
-			return message->seq == 0;
+			return message->seq == 0 && message->u.room.reserve >= 0;
 	}
 	return false;
 }
@@ -150,7 +151,10 @@ pgraft_peer_message_encode(const PgraftPeerMessage *message, uint8_t *buf, size_
 	put_u8(&w, (uint8_t) message->type);
 	put_u64(&w, message->term);
 	put_u64(&w, message->seq);
-	put_u64(&w, message->type == PGRAFT_PEER_PRESENT ? message->last_type : (uint64_t) message->sent_at_ms);
+	if (message->type == PGRAFT_PEER_ROOM)
+		put_u64(&w, (uint64_t) message->u.room.reserve);
+	else
+		put_u64(&w, message->type == PGRAFT_PEER_PRESENT ? message->last_type : (uint64_t) message->sent_at_ms);
 	if (message->type == PGRAFT_PEER_HEARTBEAT)
 		put_heartbeat(&w, &message->u.heartbeat);
 	else if (message->type == PGRAFT_PEER_ACK)
@@ -248,6 +252,8 @@ pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPeerMessage *m
 	message->seq = get_u64(&r);
 	if (message->type == PGRAFT_PEER_PRESENT)
 		message->last_type = get_u64(&r);
+	else if (message->type == PGRAFT_PEER_ROOM)
+		message->u.room.reserve = (int64_t) get_u64(&r);
 	else
 		message->sent_at_ms = (int64_t) get_u64(&r);
 	if (message->type == PGRAFT_PEER_HEARTBEAT)

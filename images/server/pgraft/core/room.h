@@ -15,6 +15,7 @@ typedef struct PgraftRoom
 	int64_t spare;	   /* free bytes beyond its reserve; negative once it has reached the reserve */
 	uint64_t received; /* the end of the WAL that is on this disk */
 	uint64_t replayed; /* the end of the WAL whose changes are on this disk */
+	int64_t reserve;   /* 0 if the server does not say; the smallest reserve is then assumed */
 } PgraftRoom;
 
 typedef struct PgraftVoterRoom
@@ -34,6 +35,35 @@ typedef struct PgraftRooms
 	PgraftVoterRoom voters[PGRAFT_MAX_NODES];
 } PgraftRooms;
 
+/* The amounts of free space at which something stops, from the highest to the lowest. */
+typedef enum PgraftRoomLine
+{
+	PGRAFT_RESERVE,	 /* large transactions fail */
+	PGRAFT_FLOOR,	 /* half of the reserve: all writes fail */
+	PGRAFT_LAST_ROOM /* a quarter of the reserve: it is kept for statements that drop something */
+} PgraftRoomLine;
+
+/* How one disk compares with a line, in bytes. */
+typedef struct PgraftRoomCount
+{
+	int32_t node_id; /* 0: no disk counts */
+	PgraftRoomLine line;
+	int64_t free;
+	bool may_have_more; /* its reserve is unknown, and so is the exact free space */
+	int64_t backlog;	/* what it has yet to store and to replay */
+	int64_t kept;		/* the line */
+	int64_t left;		/* free - backlog - kept */
+} PgraftRoomCount;
+
+/* A transaction's WAL, and the size of the new pages that it describes.  Those may be larger, as with wal_compression. */
+typedef struct PgraftGrowth
+{
+	uint64_t wal;
+	uint64_t pages;
+} PgraftGrowth;
+
+#define PGRAFT_NO_GROWTH ((PgraftGrowth){0, 0})
+
 /* How much a transaction has written, in bytes. */
 typedef struct PgraftWriting
 {
@@ -44,23 +74,31 @@ typedef struct PgraftWriting
 /* The bytes that are to stay free on a disk of that size.  images/server/node/volume/disk.sh has the same rule for clones. */
 extern int64_t pgraft_room_reserve(uint64_t disk_size);
 
-/*
- * What a server will have to spare once it has stored and replayed the WAL up to wal_end.  A byte of that WAL is taken
- * to become `expansion` bytes of data.
- */
-extern int64_t pgraft_room_left(const PgraftRoom *room, uint64_t wal_end, unsigned expansion);
+/* What a voter will have left once it has stored and replayed the WAL up to wal_end, part of which is `own`. */
+extern PgraftRoomCount pgraft_room_count(const PgraftVoterRoom *voter, uint64_t wal_end, PgraftRoomLine line,
+										 PgraftGrowth own);
 
-/* Is this voter short of room, while the voters that confirm commits and have room are no majority? */
-extern bool pgraft_room_is_needed(const PgraftRooms *rooms, const PgraftVoterRoom *voter, unsigned expansion);
+/* Is this voter inside its reserve, while the voters that confirm commits and have room are no majority? */
+extern bool pgraft_room_is_needed(const PgraftRooms *rooms, const PgraftVoterRoom *voter);
 
 /*
- * What is left on the fullest standby of the majority that has the most room.  If too few standbys confirm commits, it
- * is the fullest of those that do.  Without any standby it is PGRAFT_ROOM_UNKNOWN.
+ * The fullest standby of the majority that has the most room.  If too few standbys confirm commits, the majority also
+ * needs some of the others, as far as their room is known.
  */
-extern int64_t pgraft_room_of_standbys(const PgraftRooms *rooms, int32_t primary);
+extern PgraftRoomCount pgraft_room_of_standbys(const PgraftRooms *rooms, int32_t primary, PgraftRoomLine line,
+											   PgraftGrowth own);
 
-/* Must this transaction fail, given what is left beyond the reserve of a disk to which it writes?  Updates *writing. */
-extern bool pgraft_room_is_overdrawn(PgraftWriting *writing, int64_t left);
+/* The same for the floor or the last room, but with the primary's own disk. */
+extern PgraftRoomCount pgraft_room_of_cluster(const PgraftRooms *rooms, int32_t primary, PgraftRoomLine line);
+
+/* Must this transaction fail, given how a disk to which it writes compares with its reserve?  Updates *writing. */
+extern bool pgraft_room_is_overdrawn(PgraftWriting *writing, const PgraftRoomCount *disk);
+
+/*
+ * How much room above the floor a stopped subscription waits for.  at_begin and at_stop are that room when its
+ * unfinished transaction began and when it was stopped, after it had written `written` bytes.
+ */
+extern int64_t pgraft_room_to_resume(int64_t at_begin, int64_t at_stop, uint64_t written);
 
 /* How long a statement may write before the disks have to be looked at again. */
 extern int pgraft_room_check_ms(const PgraftRooms *rooms, int64_t spare_here);

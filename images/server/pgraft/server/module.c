@@ -32,6 +32,7 @@
 #include "server/rewind_listing.h"
 #include "server/role_settings.h"
 #include "server/room_guard.h"
+#include "server/room_workers.h"
 #include "server/settings.h"
 #include "server/shared.h"
 #include "server/slot_copies.h"
@@ -127,6 +128,7 @@ _PG_init(void)
 	pgraft_database_copy_install();
 	pgraft_subscriptions_guard();
 	pgraft_wal_receiver_preload();
+	pgraft_room_workers_install();
 	pgraft_postmaster_probe_install();
 	register_worker("pgraft consensus", "pgraft_consensus_main");
 	register_worker("pgraft role", "pgraft_role_main");

@@ -2,320 +2,172 @@
  * room_guard.c
  *	  See room_guard.h.
  *
- * Only a process itself knows what it has written, and PostgreSQL has no hook inside a running statement.  So a timer
- * interrupts each statement now and then, and its handler requests a cancel if the statement does not fit.  The timer
- * is not stopped after a statement, so most statements cost no system call.
- *
- * The cancel is given its own error only when it leaves the outermost statement.  A loop of PL/pgSQL could otherwise
- * catch it with WHEN OTHERS, and go on to fill the disk.
+ * This file has the hooks by which room_statements.c learns of each way in which a session can write.
  */
 #include "postgres.h"
 
-#include <signal.h>
-#include <time.h>
-
 #include "access/xact.h"
-#include "commands/defrem.h"
+#include "catalog/objectaccess.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_largeobject.h"
 #include "executor/executor.h"
-#include "miscadmin.h"
-#include "storage/ipc.h"
+#include "parser/analyze.h"
 #include "tcop/utility.h"
+#include "utils/lsyscache.h"
 
 #include "server/room_guard.h"
-#include "server/room_use.h"
-#include "server/room_watch.h"
-#include "server/settings.h"
-#include "server/shared.h"
+#include "server/room_statements.h"
 #include "server/versions.h"
-
-/* commit_signals.c has SIGRTMIN. */
-#define CHECK_SIGNAL (SIGRTMIN + 1)
-
-/* A DELETE of fewer rows is not ended, although its scan may log a hint for every page of the table. */
-#define SMALL_DELETE_ROWS 10000
 
 static ExecutorRun_hook_type run_before;
 static ExecutorFinish_hook_type finish_before;
 static ProcessUtility_hook_type utility_before;
+static object_access_hook_type access_before;
+static post_parse_analyze_hook_type analyze_before;
 
-static const uint64 no_rows;
-static timer_t timer;
-static volatile sig_atomic_t armed;
-static volatile sig_atomic_t running;		/* a statement runs */
-static volatile sig_atomic_t committing;	/* a commit has begun, and must not be ended (R47) */
-static volatile sig_atomic_t counting;		/* room_use.c is being called, so the handler must not call it */
-static volatile sig_atomic_t cancelled_for; /* the server for which the handler has set QueryCancelPending */
-static volatile sig_atomic_t short_node;	/* the server on which the transaction did not fit at the last check */
+static ProcessUtility_hook_type preloaded_utility; /* the outermost hook when this process began */
+static ProcessUtility_hook_type later_utility;	   /* that of a library which was loaded since */
 
-/* Set while a statement runs that gives room back: the number of rows that it has deleted. */
-static const volatile uint64 *volatile deleted_rows;
-
-/* A DELETE with a wrong join fills the disk with temporary files before it has found a row. */
-static bool
-is_spared(void)
-{
-	return deleted_rows != NULL && *deleted_rows < SMALL_DELETE_ROWS && !pgraft_use_spills();
-}
-
-/* This server's disk is measured anew, because a file outside PostgreSQL can take all its room between two reports. */
-static int
-next_check_ms(void)
-{
-	PgraftRooms rooms;
-	int64_t spare;
-
-	if (!pgraft_copy_rooms(&rooms))
-		return 1;
-	return pgraft_room_check_ms(&rooms, pgraft_spare_bytes(&spare) ? spare : PGRAFT_ROOM_UNKNOWN);
-}
-
-static void
-arm(void)
-{
-	const int ms = next_check_ms();
-	const struct itimerspec once = {.it_value = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L}};
-
-	armed = true;
-	(void) timer_settime(timer, 0, &once, NULL);
-}
-
-/* It also checks between statements, because a transaction may consist of many that are too short to be interrupted. */
-static void
-check(int signal)
-{
-	const int saved_errno = errno;
-
-	armed = false;
-	if (!proc_exit_inprogress && !committing && !counting && !is_spared())
-	{
-		short_node = pgraft_use_overdraws();
-		if (short_node != 0 && running && !QueryCancelPending)
-		{
-			cancelled_for = short_node;
-			QueryCancelPending = InterruptPending = true;
-			SetLatch(MyLatch);
-		}
-	}
-	if (running)
-		arm();
-	errno = saved_errno;
-}
-
-/* Without a timer the statement runs unguarded, which is no reason to refuse it. */
-static void
-ensure_armed(void)
-{
-	static bool has_timer;
-
-	if (!has_timer)
-	{
-		struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = CHECK_SIGNAL};
-		const struct sigaction action = {.sa_handler = check, .sa_flags = SA_RESTART};
-
-		(void) sigaction(CHECK_SIGNAL, &action, NULL);
-		has_timer = timer_create(CLOCK_MONOTONIC, &event, &timer) == 0;
-	}
-	if (has_timer && !armed)
-		arm();
-}
-
-static void
-count_alone(void (*change)(void))
-{
-	counting = true;
-	change();
-	counting = false;
-}
-
-static void
-withdraw_cancel(void)
-{
-	if (cancelled_for != 0)
-		QueryCancelPending = false;
-	cancelled_for = 0;
-}
-
-static const char *
-name_of(int32 node_id)
-{
-	const PgraftMember *member;
-	char name[PGRAFT_NAME_SIZE];
-
-	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
-	member = pgraft_state_member(&pgraft_shared->state, node_id);
-	strlcpy(name, member != NULL ? member->name : "", sizeof name);
-	LWLockRelease(pgraft_shared->lock);
-	return name[0] != '\0' ? pstrdup(name) : psprintf("%d", node_id);
-}
-
-static void
-refuse(int32 node_id)
-{
-	const char *name = name_of(node_id);
-
-	/* The transaction may go on from a savepoint. */
-	count_alone(pgraft_use_reset);
-	short_node = 0;
-	ereport(ERROR, errcode(ERRCODE_DISK_FULL),
-			errmsg("canceling statement because the disk of server %s is short of room", name),
-			errdetail("That disk has reached the reserve that the cluster needs to go on accepting writes."),
-			errhint("Write less at a time, or make room. DROP, TRUNCATE, VACUUM and a small DELETE still work."));
-}
-
-static void
-recheck(void)
-{
-	short_node = pgraft_use_overdraws();
-}
-
-/* rows is as deleted_rows, or NULL for a statement that may be ended. */
-static void
-begin_statement(const uint64 *rows)
-{
-	if (rows != NULL)
-		count_alone(pgraft_use_pause);
-	else if (short_node != 0)
-	{
-		count_alone(recheck);
-		if (short_node != 0)
-			refuse(short_node);
-	}
-	deleted_rows = rows;
-	running = true;
-	ensure_armed();
-}
-
-static void
-end_statement(void)
-{
-	running = false;
-	withdraw_cancel();
-	if (is_spared())
-		count_alone(pgraft_use_resume);
-	deleted_rows = NULL;
-}
-
-/* Call in PG_CATCH().  It throws the error again, or ours in the place of the cancel that we have requested. */
-static void
-fail_statement(MemoryContext context)
-{
-	const int32 node_id = cancelled_for;
-
-	end_statement();
-	if (node_id == 0 || geterrcode() != ERRCODE_QUERY_CANCELED)
-		PG_RE_THROW();
-	MemoryContextSwitchTo(context);
-	FlushErrorState();
-	refuse(node_id);
-}
-
-#define GUARDED(rows, call) \
+#define GUARDED(statement, call) \
 	do \
 	{ \
 		const MemoryContext caller = CurrentMemoryContext; \
 \
-		if (running || committing) \
+		if (!pgraft_statement_begin(statement)) \
 		{ \
 			call; \
 			break; \
 		} \
-		begin_statement(rows); \
 		PG_TRY(); \
 		{ \
 			call; \
 		} \
 		PG_CATCH(); \
 		{ \
-			fail_statement(caller); \
+			pgraft_statement_fail(statement, caller); \
 		} \
 		PG_END_TRY(); \
-		end_statement(); \
+		pgraft_statement_end(statement); \
 	} while (0)
 
+/* PostgreSQL does not count the rows that a WITH clause deletes, so they may be many. */
 static const uint64 *
-rows_deleted_by(const QueryDesc *query)
+rows_changed_by(const QueryDesc *query)
 {
-	return query->operation == CMD_DELETE && !query->plannedstmt->hasModifyingCTE ? &query->estate->es_processed : NULL;
+	static const uint64 many = PG_UINT32_MAX;
+
+	if (query->plannedstmt->hasModifyingCTE)
+		return &many;
+	return query->operation == CMD_SELECT ? NULL : &query->estate->es_processed;
 }
 
 static void
 executor_run(QueryDesc *query, ScanDirection direction, uint64 count RUN_ONCE_PARAMETER)
 {
-	GUARDED(rows_deleted_by(query),
-			(run_before ? run_before : standard_ExecutorRun)(query, direction, count RUN_ONCE_ARGUMENT));
+	PgraftStatement statement = {
+		.kind = pgraft_kind_of_query(query), .planned = query->plannedstmt, .rows = rows_changed_by(query)};
+
+	/* A commit stores the rest of each cursor WITH HOLD. */
+	if (statement.kind == PGRAFT_READS && query->dest->mydest == DestTuplestore && !pgraft_statement_runs())
+		statement.kind = PGRAFT_GOES_ON;
+	GUARDED(&statement, (run_before ? run_before : standard_ExecutorRun)(query, direction, count RUN_ONCE_ARGUMENT));
 }
 
-/* AFTER triggers run here. */
+/* AFTER triggers run here, and so do the cascades of foreign keys.  A read has nothing left to do. */
 static void
 executor_finish(QueryDesc *query)
 {
-	GUARDED(NULL, (finish_before ? finish_before : standard_ExecutorFinish)(query));
-}
+	const volatile ExecutorFinish_hook_type finish = finish_before ? finish_before : standard_ExecutorFinish;
+	PgraftStatement statement = {.rows = rows_changed_by(query)};
 
-static bool
-is_full_vacuum(const VacuumStmt *vacuum)
-{
-	bool is_full = false;
-
-	foreach_node(DefElem, option, vacuum->options)
+	if (statement.rows == NULL)
 	{
-		if (strcmp(option->defname, "full") == 0)
-			is_full = defGetBoolean(option);
+		finish(query);
+		return;
 	}
-	return is_full;
-}
-
-/* These statements give room back, or they end the transaction. */
-static bool
-is_always_allowed(const Node *statement)
-{
-	switch (nodeTag(statement))
-	{
-		case T_DropStmt:
-		case T_DropdbStmt:
-		case T_DropOwnedStmt:
-		case T_TruncateStmt:
-		case T_TransactionStmt:
-			return true;
-		case T_VacuumStmt:
-			return !is_full_vacuum((const VacuumStmt *) statement);
-		default:
-			return false;
-	}
+	statement.kind = pgraft_kind_of_query(query);
+	GUARDED(&statement, finish(query));
 }
 
 static void
-process_utility(PlannedStmt *statement, const char *query, bool read_only, ProcessUtilityContext context,
+guard_utility(ProcessUtility_hook_type run, PlannedStmt *planned, const char *query, bool read_only,
+			  ProcessUtilityContext context, ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
+			  QueryCompletion *completion)
+{
+	PgraftStatement statement = {.kind = pgraft_kind_of_utility(planned->utilityStmt), .planned = planned};
+
+	GUARDED(&statement, run(planned, query, read_only, context, params, environment, dest, completion));
+}
+
+static void
+process_utility(PlannedStmt *planned, const char *query, bool read_only, ProcessUtilityContext context,
 				ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest, QueryCompletion *completion)
 {
-	GUARDED(is_always_allowed(statement->utilityStmt) ? &no_rows : NULL,
-			(utility_before ? utility_before : standard_ProcessUtility)(statement, query, read_only, context, params,
-																		environment, dest, completion));
+	guard_utility(utility_before ? utility_before : standard_ProcessUtility, planned, query, read_only, context, params,
+				  environment, dest, completion);
 }
 
 static void
-follow_transaction(XactEvent event, void *arg)
+process_utility_first(PlannedStmt *planned, const char *query, bool read_only, ProcessUtilityContext context,
+					  ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
+					  QueryCompletion *completion)
 {
-	committing = true;
-	withdraw_cancel();
-	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE || event == XACT_EVENT_PARALLEL_PRE_COMMIT)
+	guard_utility(later_utility, planned, query, read_only, context, params, environment, dest, completion);
+}
+
+/* Every process commits a transaction before it parses its first statement. */
+static void
+note_preloaded_utility(XactEvent event, void *arg)
+{
+	if (preloaded_utility == NULL)
+		preloaded_utility = ProcessUtility_hook;
+}
+
+/* TimescaleDB loads its library in each session, and runs COPY without calling the hooks that were there before. */
+static void
+analyze(ParseState *state, Query *query, JumbleState *jumble)
+{
+	if (analyze_before)
+		analyze_before(state, query, jumble);
+	if (later_utility != NULL || preloaded_utility == NULL || ProcessUtility_hook == preloaded_utility)
 		return;
-	if (running)
-		pgraft_use_reset_after_commit();
-	else
-		pgraft_use_reset();
-	short_node = 0;
-	committing = false;
+	later_utility = ProcessUtility_hook;
+	ProcessUtility_hook = process_utility_first;
+}
+
+static bool
+is_lasting_table(Oid class, Oid object, int column)
+{
+	return class == RelationRelationId && column == 0 && get_rel_relkind(object) == RELKIND_RELATION &&
+		   get_rel_persistence(object) != RELPERSISTENCE_TEMP;
+}
+
+static void
+check_access(ObjectAccessType access, Oid class, Oid object, int column, void *argument)
+{
+	if (access_before)
+		access_before(access, class, object, column, argument);
+	if (access == OAT_FUNCTION_EXECUTE)
+		pgraft_statement_calls(object);
+	else if (access == OAT_DROP && (class == LargeObjectRelationId || is_lasting_table(class, object, column)))
+		pgraft_statement_drops(class == RelationRelationId);
+	else if (access == OAT_POST_CREATE && (class == RelationRelationId || class == LargeObjectRelationId))
+		pgraft_statement_creates();
 }
 
 void
 pgraft_room_guard_install(void)
 {
-	RegisterXactCallback(follow_transaction, NULL);
+	pgraft_statements_install();
+	RegisterXactCallback(note_preloaded_utility, NULL);
 	run_before = ExecutorRun_hook;
 	ExecutorRun_hook = executor_run;
 	finish_before = ExecutorFinish_hook;
 	ExecutorFinish_hook = executor_finish;
 	utility_before = ProcessUtility_hook;
 	ProcessUtility_hook = process_utility;
+	access_before = object_access_hook;
+	object_access_hook = check_access;
+	analyze_before = post_parse_analyze_hook;
+	post_parse_analyze_hook = analyze;
 }

@@ -1,6 +1,7 @@
 /*
  * room_guard.h
- *	  Ends a statement that does not fit on a disk that the cluster needs, before that disk is full (safety.md R52).
+ *	  Ends a statement that does not fit on a disk that the cluster needs, before that disk is full, and refuses
+ *	  writes below the floor (safety.md R52).
  */
 #ifndef PGRAFT_ROOM_GUARD_H
 #define PGRAFT_ROOM_GUARD_H

@@ -25,7 +25,8 @@
 typedef struct Counters
 {
 	uint64 wal;
-	uint64 images; /* of whole pages in WAL, before their compression */
+	uint64 images;	/* of whole pages in WAL, before their compression */
+	uint64 dirtied; /* pages in shared buffers */
 	uint64 tables;
 	uint64 temporary;
 } Counters;
@@ -45,6 +46,7 @@ counted_since(const Counters *start)
 	return (Counters){
 		.wal = pgWalUsage.wal_bytes - start->wal,
 		.images = (uint64) pgWalUsage.wal_fpi * BLCKSZ - start->images,
+		.dirtied = (uint64) pgBufferUsage.shared_blks_dirtied * BLCKSZ - start->dirtied,
 		.tables = (uint64) pgBufferUsage.shared_blks_written * BLCKSZ - start->tables,
 		.temporary =
 			(uint64) (pgBufferUsage.temp_blks_written + pgBufferUsage.local_blks_written) * BLCKSZ - start->temporary,
@@ -69,6 +71,12 @@ pgraft_use_reset_after_commit(void)
 
 	pgraft_use_reset();
 	changes_data = has_changed_data;
+}
+
+void
+pgraft_use_note_write(void)
+{
+	changes_data = true;
 }
 
 bool
@@ -109,71 +117,62 @@ count_file_bytes(void)
 }
 
 /* The primary always counts.  A standby counts if the majority needs it.  Unknown room fails no statement. */
-static int64
-left_here(PgraftRooms *rooms)
+static PgraftRoomCount
+count_here(const PgraftRooms *rooms)
 {
-	int64_t spare;
+	const PgraftRoomCount unknown = {.left = PGRAFT_ROOM_UNKNOWN};
+	PgraftVoterRoom own = {.node_id = pgraft_node_id};
 
-	if (!pgraft_spare_bytes(&spare))
-		return 0;
+	if (!pgraft_measure_disk(&own.room))
+		return unknown;
 	if (!RecoveryInProgress())
-		return spare;
-	for (int i = 0; i < rooms->n_voters; i++)
-	{
-		PgraftVoterRoom *voter = &rooms->voters[i];
-
-		if (voter->node_id != pgraft_node_id || voter->room.spare == PGRAFT_ROOM_UNKNOWN)
-			continue;
-		voter->room.spare = spare;
-		if (pgraft_room_is_needed(rooms, voter, 1))
-			return pgraft_room_left(&voter->room, rooms->wal_end, 1);
-	}
-	return 0;
-}
-
-/* Of several standbys that are short of room, the majority can go on with the one that has the most. */
-static int64
-left_on_standby(const PgraftRooms *rooms, unsigned expansion, int32 *node_id)
-{
-	int64 most = 0;
-
-	*node_id = 0;
+		return pgraft_room_count(&own, 0, PGRAFT_RESERVE, PGRAFT_NO_GROWTH);
 	for (int i = 0; i < rooms->n_voters; i++)
 	{
 		const PgraftVoterRoom *voter = &rooms->voters[i];
-		const int64 left = pgraft_room_left(&voter->room, rooms->wal_end, expansion);
 
-		if (voter->node_id == pgraft_node_id || !pgraft_room_is_needed(rooms, voter, expansion) ||
-			(*node_id != 0 && left <= most))
+		if (voter->node_id != pgraft_node_id || voter->room.spare == PGRAFT_ROOM_UNKNOWN)
 			continue;
-		*node_id = voter->node_id;
-		most = left;
+		own.room.received = voter->room.received;
+		own.room.replayed = voter->room.replayed;
+		if (pgraft_room_is_needed(rooms, &own))
+			return pgraft_room_count(&own, rooms->wal_end, PGRAFT_RESERVE, PGRAFT_NO_GROWTH);
 	}
-	return most;
+	return unknown;
 }
 
-int32
-pgraft_use_overdraws(void)
+/*
+ * The image of a page that exists already needs no new room, and such a page is dirtied in shared buffers.  New pages
+ * either bypass the buffers, as in an index build or a rewrite, or count as written when their file is extended.
+ */
+static uint64
+new_page_bytes(const Counters *written)
+{
+	const uint64 unbuffered = written->images - Min(written->images, written->dirtied);
+
+	return Min(written->images, unbuffered + written->tables);
+}
+
+bool
+pgraft_use_overdraws(PgraftRoomCount *disk)
 {
 	const Counters written = counted_since(&base);
+	const PgraftGrowth growth = {.wal = written.wal, .pages = new_page_bytes(&written)};
 	PgraftRooms rooms;
-	int32 standby;
-	int64 left;
 
 	changes_data |= TransactionIdIsValid(MyProc->xid);
-	replicated.total = changes_data ? Max(written.wal, written.images) : 0;
+	replicated.total = changes_data ? Max(growth.wal, growth.pages) : 0;
 	here.total = (changes_data ? Max(replicated.total, written.tables) : 0) + written.temporary;
 	if (changes_data && count_file_bytes() > here.total)
 		here.total = file_bytes;
 	if (here.total == 0 || !pgraft_copy_rooms(&rooms))
-		return 0;
+		return false;
 
 	/* The heartbeat lags behind this session's own WAL. */
 	rooms.wal_end = Max(rooms.wal_end, XactLastRecEnd);
-	if (pgraft_room_is_overdrawn(&here, left_here(&rooms)))
-		return pgraft_node_id;
-
-	/* With wal_compression, the pages of a new index or of a rewrite are several times as large as their WAL. */
-	left = left_on_standby(&rooms, (unsigned) (written.images / Max(written.wal, 1)), &standby);
-	return pgraft_room_is_overdrawn(&replicated, left) ? standby : 0;
+	*disk = count_here(&rooms);
+	if (pgraft_room_is_overdrawn(&here, disk))
+		return true;
+	*disk = pgraft_room_of_standbys(&rooms, pgraft_node_id, PGRAFT_RESERVE, growth);
+	return pgraft_room_is_overdrawn(&replicated, disk);
 }

@@ -7,11 +7,16 @@
 #ifndef PGRAFT_ROOM_USE_H
 #define PGRAFT_ROOM_USE_H
 
-/* Returns the node id of a server that has too little room for this transaction, or 0. */
-extern int32 pgraft_use_overdraws(void);
+#include "core/room.h"
+
+/* Does a server have too little room for this transaction?  If so, *disk describes its disk. */
+extern bool pgraft_use_overdraws(PgraftRoomCount *disk);
 
 /* Has it written large temporary files since pgraft_use_pause()? */
 extern bool pgraft_use_spills(void);
+
+/* Counts the transaction's WAL although it may have no id, as after pg_logical_emit_message(). */
+extern void pgraft_use_note_write(void);
 
 /* Begins to count from nothing. */
 extern void pgraft_use_reset(void);

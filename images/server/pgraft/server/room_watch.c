@@ -2,8 +2,8 @@
  * room_watch.c
  *	  See room_watch.h.
  *
- * Sessions read the rooms in a signal handler, which can take no lock.  So a counter is odd while they are replaced, and
- * a reader checks that it has not moved.
+ * Sessions read the rooms in a signal handler, which can take no lock.  So there are two copies, and a counter says which
+ * one is complete.  A reader checks that the counter has not moved, and never waits for a writer that is descheduled.
  */
 #include "postgres.h"
 
@@ -14,18 +14,21 @@
 #include "replication/walreceiver.h"
 
 #include "server/room_watch.h"
+#include "server/settings.h"
 #include "server/shared.h"
 
 #define COPY_ATTEMPTS 100
 
 bool
-pgraft_spare_bytes(int64_t *spare)
+pgraft_measure_disk(PgraftRoom *room)
 {
 	struct statvfs stats;
 
 	if (statvfs(".", &stats) != 0 || stats.f_blocks == 0)
 		return false;
-	*spare = (int64_t) (stats.f_bavail * stats.f_frsize) - pgraft_room_reserve(stats.f_blocks * stats.f_frsize);
+	room->reserve = pgraft_room_reserve(stats.f_blocks * stats.f_frsize);
+	room->spare = (int64_t) (stats.f_bavail * stats.f_frsize) - room->reserve;
+	room->received = room->replayed = PG_UINT64_MAX;
 	return true;
 }
 
@@ -33,13 +36,19 @@ pgraft_spare_bytes(int64_t *spare)
 bool
 pgraft_measure_room(PgraftRoom *room)
 {
-	room->received = room->replayed = PG_UINT64_MAX;
+	XLogRecPtr received = PG_UINT64_MAX;
+	XLogRecPtr replayed = PG_UINT64_MAX;
+
 	if (RecoveryInProgress())
 	{
-		room->replayed = GetXLogReplayRecPtr(NULL);
-		room->received = Max(room->replayed, GetWalRcvFlushRecPtr(NULL, NULL));
+		replayed = GetXLogReplayRecPtr(NULL);
+		received = Max(replayed, GetWalRcvFlushRecPtr(NULL, NULL));
 	}
-	return room->replayed != InvalidXLogRecPtr && pgraft_spare_bytes(&room->spare);
+	if (replayed == InvalidXLogRecPtr || !pgraft_measure_disk(room))
+		return false;
+	room->received = received;
+	room->replayed = replayed;
+	return true;
 }
 
 /* Only a primary's heartbeat has lags, and it has one for the primary itself too. */
@@ -61,11 +70,25 @@ room_of(const PgraftPeerStatus *peer)
 	return peer->room;
 }
 
+/* A server in recovery writes no WAL of its own, so it has no floor. */
+static void
+publish_floor(const PgraftRooms *rooms)
+{
+	const int64 left =
+		RecoveryInProgress() ? PGRAFT_ROOM_UNKNOWN : pgraft_room_of_cluster(rooms, pgraft_node_id, PGRAFT_FLOOR).left;
+
+	pg_atomic_write_u64(&pgraft_shared->above_floor, (uint64) left);
+	if (left >= 0 || pgraft_room_of_cluster(rooms, pgraft_node_id, PGRAFT_LAST_ROOM).left >= 0)
+		pg_atomic_write_u64(&pgraft_shared->last_room_since, 0);
+	else if (pg_atomic_read_u64(&pgraft_shared->last_room_since) == 0)
+		pg_atomic_write_u64(&pgraft_shared->last_room_since, GetXLogInsertRecPtr());
+}
+
 void
 pgraft_publish_rooms(const PgraftRaftStatus *status)
 {
 	PgraftRooms rooms = {.wal_end = status->heartbeat.flush_lsn};
-	const uint32 changing = pg_atomic_read_u32(&pgraft_shared->rooms_version) | 1;
+	const uint32 version = pg_atomic_read_u32(&pgraft_shared->rooms_version) + 1;
 
 	for (int i = 0; i < status->n_peers; i++)
 	{
@@ -76,9 +99,9 @@ pgraft_publish_rooms(const PgraftRaftStatus *status)
 															   .confirms = confirms(&status->heartbeat, peer->node_id),
 															   .room = room_of(peer)};
 	}
-	pg_atomic_exchange_u32(&pgraft_shared->rooms_version, changing);
-	pgraft_shared->rooms = rooms;
-	pg_atomic_exchange_u32(&pgraft_shared->rooms_version, changing + 1);
+	pgraft_shared->rooms[version % 2] = rooms;
+	pg_atomic_exchange_u32(&pgraft_shared->rooms_version, version);
+	publish_floor(&rooms);
 }
 
 bool
@@ -89,10 +112,30 @@ pgraft_copy_rooms(PgraftRooms *rooms)
 		const uint32 version = pg_atomic_read_u32(&pgraft_shared->rooms_version);
 
 		pg_read_barrier();
-		*rooms = pgraft_shared->rooms;
+		*rooms = pgraft_shared->rooms[version % 2];
 		pg_read_barrier();
-		if (version % 2 == 0 && version == pg_atomic_read_u32(&pgraft_shared->rooms_version))
+		if (version == pg_atomic_read_u32(&pgraft_shared->rooms_version))
 			return true;
 	}
 	return false;
+}
+
+int64
+pgraft_published_room(void)
+{
+	return (int64) pg_atomic_read_u64(&pgraft_shared->above_floor);
+}
+
+PgraftRoomCount
+pgraft_count_room(PgraftRoomLine line, uint64 wal_end)
+{
+	PgraftRooms rooms;
+
+	if (RecoveryInProgress() || !pgraft_copy_rooms(&rooms))
+		return (PgraftRoomCount){.line = line, .left = PGRAFT_ROOM_UNKNOWN};
+	rooms.wal_end = Max(rooms.wal_end, wal_end);
+	for (int i = 0; i < rooms.n_voters; i++)
+		if (rooms.voters[i].node_id == pgraft_node_id)
+			(void) pgraft_measure_disk(&rooms.voters[i].room);
+	return pgraft_room_of_cluster(&rooms, pgraft_node_id, line);
 }

@@ -7,8 +7,8 @@
 
 #include "net/status.h"
 
-/* Sets the free bytes of the data's disk beyond its reserve.  False if they are unknown.  Safe in a signal handler. */
-extern bool pgraft_spare_bytes(int64_t *spare);
+/* Measures the data's disk, as a server without a backlog.  False if that fails.  Safe in a signal handler. */
+extern bool pgraft_measure_disk(PgraftRoom *room);
 
 /* The hook measure_room of the consensus worker. */
 extern bool pgraft_measure_room(PgraftRoom *room);
@@ -16,7 +16,16 @@ extern bool pgraft_measure_room(PgraftRoom *room);
 /* The consensus worker calls it with each new status, without holding the shared lock. */
 extern void pgraft_publish_rooms(const PgraftRaftStatus *status);
 
-/* Copies what was published last.  False if that is being replaced.  Safe in a signal handler. */
+/* Copies what was published last.  False if that was replaced again and again.  Safe in a signal handler. */
 extern bool pgraft_copy_rooms(PgraftRooms *rooms);
+
+/* The bytes above the floor, as last published.  It is one read from memory, so every statement may ask. */
+extern int64 pgraft_published_room(void);
+
+/*
+ * Compares the fullest disk that the majority needs with the floor or the last room, and measures this server's disk
+ * anew for that.  wal_end is as much of the WAL as the caller knows.  Safe in a signal handler.
+ */
+extern PgraftRoomCount pgraft_count_room(PgraftRoomLine line, uint64 wal_end);
 
 #endif

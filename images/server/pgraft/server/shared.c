@@ -73,6 +73,10 @@ startup_shared(void)
 		pg_atomic_init_u32(&pgraft_shared->commits_held, 0);
 		pg_atomic_init_u32(&pgraft_shared->role_progress, 0);
 		pg_atomic_init_u32(&pgraft_shared->rooms_version, 0);
+		pg_atomic_init_u64(&pgraft_shared->above_floor, PGRAFT_ROOM_UNKNOWN);
+		pg_atomic_init_u64(&pgraft_shared->last_room_since, 0);
+		for (int i = 0; i < PGRAFT_AWAITED_ROOMS; i++)
+			pg_atomic_init_u64(&pgraft_shared->awaited_rooms[i], 0);
 		pg_atomic_init_u32(&pgraft_shared->stop_is_planned, 0);
 		pg_atomic_init_u64(&pgraft_shared->logins_held_until_ms, 0);
 		pg_atomic_init_u64(&pgraft_shared->only_stream, 0);

@@ -98,6 +98,9 @@ typedef struct PgraftMailbox
 /* Capacity for events that the role worker has not saved yet (event_queue.h). */
 #define PGRAFT_NOTES 16
 
+/* How many stopped workers of subscriptions can leave a note of the room that they need. */
+#define PGRAFT_AWAITED_ROOMS 64
+
 /* Replication lag of a streaming standby. */
 typedef struct PgraftLag
 {
@@ -134,7 +137,12 @@ typedef struct PgraftShared
 
 	/* written by the consensus worker, read without the lock (room_watch.c) */
 	pg_atomic_uint32 rooms_version;
-	PgraftRooms rooms;
+	PgraftRooms rooms[2];
+	pg_atomic_uint64 above_floor;	  /* signed bytes, on the fullest disk that the majority needs */
+	pg_atomic_uint64 last_room_since; /* the end of WAL when that disk reached its last room; 0: it has more */
+
+	/* written by a subscription's worker for its successor, without the lock (room_workers.c) */
+	pg_atomic_uint64 awaited_rooms[PGRAFT_AWAITED_ROOMS];
 
 	/* written by the role worker */
 	pid_t role_pid;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Pressure } from '../../../../scripts/access/view-details.js';
-import { problemsOf } from '../../../../scripts/status/health.js';
+import { problemsOf, problemsOfMembers } from '../../../../scripts/status/health.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { statusPage } from '../../../../scripts/status/status-page.js';
 import { healthyView } from '../fakes.js';
@@ -27,6 +27,15 @@ describe('the status', () => {
     expect(page).toContain('pgraft-replica1 : free space not known, transaction age 1,234,567');
   });
 
+  it('is not healthy while writes fail below the floor, but blames no member', () => {
+    const view = viewOf({ belowFloor: 2 }, { belowFloor: null, ...free(0.05) });
+    expect(problemsOf(view)).toEqual([
+      expect.stringMatching(/^writes fail .* disk of pgraft-replica1 .* drop or truncate a table.* grow the disk/),
+    ]);
+    expect(problemsOfMembers(view)).toEqual([]);
+    expect(problemsOf(viewOf({ belowFloor: 2 }, {})).join()).toContain('pgraft-replica1 has yet to receive and replay');
+  });
+
   it('stays healthy although a clone would not fit', () => {
     expect(problemsOf(viewOf(clone(51, 40), clone(91, 40)))).toEqual([]);
   });
@@ -34,6 +43,7 @@ describe('the status', () => {
   it.each<[string, Partial<Pressure>[], RegExp[]]>([
     ['nothing at a tenth of the disk', [free(10), { volume: null, advisedBuffers: null }], []],
     ['each disk below that', [free(9), {}, free(0)], [/^pgraft-primary: its disk has 9/, /^pgraft-replica2: its disk/]],
+    ['a subscription that waits', [{ waitingSubscriptions: ['feed'] }], [/^the subscription feed waits for more room/]],
     ['nothing while a clone fits beside the data', [clone(50, 40), { clone: null }], []],
     [
       'the servers whose clone would take the place of their data, once',
