@@ -201,11 +201,11 @@ describe('R52: a statement that does not fit', () => {
 describe('R52: standbys that the majority needs', () => {
   it('refuse small transactions at their floor, and a DROP brings writes back', async () => {
     const since = new Date();
-    await run(primary, `CREATE TABLE event (i int, v text); CREATE TABLE old_event AS ${rows(45)}`);
     // These keep the checkpoints from making room.
     const slot = (how: string) => Promise.all([one, other].map(async (standby) => standby.query(`SELECT pg_${how}`)));
-    for (const standby of [one, other]) await leave(standby, reserve / 2 + 10);
     await slot("create_physical_replication_slot('keeper', true)");
+    await run(primary, `CREATE TABLE event (i int, v text); CREATE TABLE old_event AS ${rows(45)}`);
+    for (const standby of [one, other]) await leave(standby, reserve / 2 + 10);
     const scripts = openCheckout(cluster);
     try {
       const inserts = async () => {
