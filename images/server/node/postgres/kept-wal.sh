@@ -57,5 +57,5 @@ kept_wal() {
   setting wal_keep_size "${keep}MB"
   # A checkpoint would rename what it frees for a load that has ended, and pg_rewind copies recycled segments too.
   # On a disk that is nearly full, renamed segments would keep room that the writes need in order to return (R52).
-  if ((keep != $1 && keep <= least)) || is_inside_reserve; then setting wal_recycle off; fi
+  { ((keep == $1 || keep > least)) && ! is_inside_reserve; } || setting wal_recycle off
 }
