@@ -39,6 +39,7 @@ export const command = openCommand('drill')
     'after',
     `
 The drill begins only with a healthy cluster. Clients have to connect again, and unlogged tables are emptied.
+It waits for migrations, and refuses if one lasts.
 Without --faults it needs two servers or more, and it enables failover if that was paused.
 
 With --faults it kills the primary, hangs the primary, kills a standby, and makes a switchover. If backups are on, it

@@ -43,7 +43,7 @@ export const command = openCommand('maintain')
   )
   .option(
     '--force',
-    'if long transactions through the pool keep the primary from switching over, end them and name them',
+    'if migrations or long transactions through the pool keep the primary from switching over, end them and name them',
   )
   .addHelpText(
     'after',

@@ -14,7 +14,7 @@ export const command = openCommand('switchover')
   )
   .option(
     '--force',
-    'if long transactions through the pool are in the way, end them and name them instead of giving up',
+    'if migrations or long transactions through the pool are in the way, end them and name them instead of giving up',
   )
   .addHelpText(
     'after',
@@ -22,6 +22,8 @@ export const command = openCommand('switchover')
 Commits that are under way finish first. Later commits on the old primary wait, and then fail with SQLSTATE 57P03,
 which means that they were not made. Clients that are connected to the old primary have to connect again.
 Unlogged tables are emptied.
+
+It waits half a minute for transactions that have changed the schema and for index builds, and then refuses.
 
 If no standby can take over, the command refuses and changes nothing. With the setting logicalReplication, it first
 waits until the new primary has every logical slot, and refuses if that does not happen.

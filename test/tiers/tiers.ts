@@ -103,6 +103,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },
+  migrations: { long: ['extension/server/migrations', 'faults/migrations'] },
   backups: {
     long: [
       'cluster/backups',
@@ -196,7 +197,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
         'extension/server',
         'health held-up lease logical-slots raised-limits replay rules settings slot-copies',
       ),
-      ...inside('extension/server', 'subscription switchover three-servers tls'),
+      ...inside('extension/server', 'migrations subscription switchover three-servers tls'),
     ],
   },
   'faults-18': {

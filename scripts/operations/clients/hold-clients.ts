@@ -8,6 +8,14 @@ import type { Live } from '../../access/open.js';
 import type { NodeView } from '../../access/view.js';
 import { ofPooler, runIn, type PoolerCommand } from '../../access/image/client.js';
 import {
+  awaitMigrations,
+  endMigrationsByForce,
+  findMigrations,
+  lateMigration,
+  spareShortMigrations,
+  type Obstacle,
+} from './await-migrations.js';
+import {
   endPoolTransactions,
   readPoolSessions,
   serverNameFor,
@@ -30,38 +38,56 @@ export interface HoldOptions {
   readonly primary: NodeView;
   readonly objects: ClusterObjects;
   readonly report: Report;
-  /** End the transactions that are in the way. @default false */
+  /** End the migrations and transactions that are in the way. @default false */
   readonly force?: boolean;
-  /** The command that a refusal recommends. @default - a forced switchover */
+  /** The command that a refusal recommends. @default - a forced switchover for the pool, and none for a migration */
   readonly forcedCommand?: string | undefined;
   /** The clients of the pool for reads wait too. @default false */
   readonly withReads?: boolean;
 }
 
 /**
- * Runs `change` with no transaction of the pool open. The pool resumes as soon as another server is the primary.
+ * Runs `change` with no migration running and no transaction of the pool open. The pool resumes as soon as another server
+ * is the primary.
  *
  * @throws UserError when a transaction does not end; `change` has not run then
  */
 export async function withClientsHeld<T>(live: Live, options: HoldOptions, change: () => Promise<T>): Promise<T> {
-  const { primary, objects, report, force = false, forcedCommand = commandName('switchover', '--force') } = options;
+  const { primary, objects, report, force = false, forcedCommand } = options;
   const readers = options.withReads === true ? poolersOf(objects, 'standby') : [];
   const pool = { poolers: [...poolersOf(objects, 'primary'), ...readers], node: primary };
-  if (pool.poolers.length === 0) return change();
+  const hasPool = pool.poolers.length > 0;
+  const migrations = { primary, report, forcedCommand };
+  let late: Obstacle | undefined;
+  for (let round = 1; ; round += 1) {
+    // before the hold, so that no client waits for a migration
+    await (force
+      ? spareShortMigrations(live, primary, longTransactionSeconds)
+      : awaitMigrations(live, migrations, late));
+    try {
+      if (hasPool) await holdPool(live, pool, options);
+      // a migration outside the pool may have begun while the pool's transactions ended
+      if (force) await endMigrationsByForce(live, migrations);
+      else if (hasPool) late = await findMigrations(live, primary, true);
+      if (late === undefined) return await change();
+    } finally {
+      await commandAll(live, pool, ['release']);
+    }
+    if (round === mostHolds) throw lateMigration(late, migrations);
+  }
+}
+
+async function holdPool(live: Live, pool: PoolOnServer, options: HoldOptions): Promise<void> {
+  const { report, force = false, forcedCommand = commandName('switchover', '--force') } = options;
   const fix = `end that transaction and run this again, or have it ended by ${forcedCommand}; nothing was changed`;
   const notes: string[] = [];
-  try {
-    await report
-      .step('transactions through the pooler end', async (progress) =>
-        force ? holdByForce(live, pool, { fix, progress }, notes) : holdPatiently(live, pool, { fix, progress }),
-      )
-      .finally(() => {
-        for (const note of notes) report.note(note);
-      });
-    return await change();
-  } finally {
-    await commandAll(live, pool, ['release']);
-  }
+  await report
+    .step('transactions through the pooler end', async (progress) =>
+      force ? holdByForce(live, pool, { fix, progress }, notes) : holdPatiently(live, pool, { fix, progress }),
+    )
+    .finally(() => {
+      for (const note of notes) report.note(note);
+    });
 }
 
 interface Waiting {

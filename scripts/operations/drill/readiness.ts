@@ -6,6 +6,7 @@ import { openWatch } from '../../access/read.js';
 import { primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { unlessAborted } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
+import { nestedReport } from '../../lib/report.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { underWayText } from '../../status/backup-lines.js';
 import { failoverSafety } from '../../status/failover.js';
@@ -15,6 +16,7 @@ import { notYetIn } from '../../status/outlook.js';
 import { unreachedRemarks } from '../../status/pooler-reach.js';
 import { readStatus } from '../../status/read-status.js';
 import { readBackupsOf } from '../backups/make-backup.js';
+import { awaitMigrations } from '../clients/await-migrations.js';
 import { awaitSlotCopies } from '../leader/await-slots.js';
 import { canLoseServer } from './plan.js';
 import { superuserOf } from './scratch.js';
@@ -82,7 +84,7 @@ export async function awaitSlots(live: Live, view: ClusterView, progress: Progre
   for (const candidate of candidatesIn(view)) await awaitSlotCopies(live, view, [candidate], progress, left);
 }
 
-/** Waits until a fault would cost no backup, no slot and no copy of all data. @throws UserError if that does not come */
+/** Waits until a fault would cost no backup, no slot, no migration and no copy of all data. @throws UserError if that does not come */
 export async function awaitHarmless(
   live: Live,
   view: ClusterView,
@@ -90,6 +92,7 @@ export async function awaitHarmless(
   progress: Progress,
 ): Promise<void> {
   const { container, postgres, endpoint } = expectPrimary(view);
+  const left = 'the fault was not made';
   // The status has a list that is written only before and after a scheduled backup.
   const hasNoBackup = async () => {
     const { underWay } = await readBackupsOf(live, container);
@@ -97,8 +100,9 @@ export async function awaitHarmless(
   };
   const waiting = { deadline: deadlines.backup, every: 1_000, fix, clock: live.clock, progress };
   if (view.backups !== undefined) await waitUntil('the running backup to end', hasNoBackup, waiting);
-  await awaitSlots(live, view, progress, 'the fault was not made');
+  await awaitSlots(live, view, progress, left);
   // Without a checkpoint since its promotion, the primary could not be rewound (safety.md R19).
   if (postgres.accepting && postgres.lacksCheckpoint === true)
     await unlessAborted(end, superuserOf(live).sql.query(endpoint, 'checkpoint', { deadline: deadlines.checkpoint }));
+  await awaitMigrations(live, { primary: { container, endpoint }, report: nestedReport(progress), left });
 }

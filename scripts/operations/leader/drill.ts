@@ -2,7 +2,7 @@
 import { commandName } from '../../../base/commands.mjs';
 import { noCancellation, orInterruptedAt, stoppableClock } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
-import type { Report } from '../../lib/report.js';
+import { nestedReport, type Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { creatingCommand } from '../../lib/own-stack.js';
 import { problemsOf, votersOf } from '../../status/health.js';
@@ -12,6 +12,7 @@ import { notYetIn } from '../../status/outlook.js';
 import { openWatch } from '../../access/read.js';
 import type { SqlRow } from '../../access/sql.js';
 import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { awaitMigrations } from '../clients/await-migrations.js';
 import { awaitSlotCopies } from './await-slots.js';
 import { wayToThree } from './three-servers.js';
 import { withVerification } from '../../access/verification-record.js';
@@ -45,6 +46,7 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
   const { primary, candidate } = chooseCandidate(before);
   await report.step(`2. Leadership goes from ${primary.container} to ${candidate.container}`, async (progress) => {
     await awaitSlotCopies(live, before, [candidate], progress);
+    await awaitMigrations(live, { primary, report: nestedReport(progress) });
     await call(live, primary, transferStatement(primary), [candidate.id]);
   });
   await report.step(

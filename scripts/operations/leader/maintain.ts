@@ -52,7 +52,7 @@ export interface MaintainOptions {
   readonly reboots?: boolean;
   /** Another server is maintained next. @default false */
   readonly isFollowed?: boolean;
-  /** End the pool's transactions that keep a primary from switching over. @default false */
+  /** End the migrations and the pool's transactions that keep a primary from switching over. @default false */
   readonly force?: boolean;
   readonly report: Report;
   readonly cancellation?: Cancellation;

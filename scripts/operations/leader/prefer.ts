@@ -11,6 +11,7 @@ import { nestedReport, type Report } from '../../lib/report.js';
 import { problemOf, problemsOf } from '../../status/health.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
 import { declarationRecord } from '../../access/declaration-record.js';
+import { MigrationError } from '../clients/await-migrations.js';
 import type { Run } from '../shared/step.js';
 import { switchover } from './switchover.js';
 
@@ -94,6 +95,12 @@ async function handOver(ids: readonly number[], live: Live, report: Report): Pro
       // the servers were faster
       if (now !== undefined && ids.includes(now) && problemsOf(view).length === 0) return;
       if (now !== before) throw error;
+      if (error instanceof MigrationError) {
+        report.note(
+          `warning: the preferred primary does not lead yet: ${error.message}. After this command, the servers move leadership to it by themselves, which ends a migration that still runs`,
+        );
+        return;
+      }
       refusals.add(error.message);
     }
   }

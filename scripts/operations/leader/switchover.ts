@@ -122,6 +122,7 @@ class Run {
   async perform(plan: SwitchoverPlan, forcing: Forcing): Promise<Switched> {
     const { from } = plan;
     const { report, live } = this;
+    const { forcedCommand = commandName('switchover', '--force') } = forcing;
     this.end.throwIfAborted();
     if (plan.needsOldPrimary) await this.#checkpoint(from);
     // Read beforehand: a docker command after the promotion would take the CPU from the clients that reconnect.
@@ -132,7 +133,7 @@ class Run {
       const former = (await this.#promotion(from)) ?? Infinity;
       const switched = await withClientsHeld(
         this.#stoppable,
-        { primary: from, objects, report, ...forcing },
+        { primary: from, objects, report, ...forcing, forcedCommand },
         async () => this.#transfer(plan, objects, { former, begun: (begun ??= live.clock.now()) }),
       );
       if (switched !== undefined) return switched;

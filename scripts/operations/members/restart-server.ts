@@ -11,6 +11,7 @@ import { openWatch } from '../../access/read.js';
 import { findNode, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { existing } from './departure-tools.js';
 import { whyNotRestartable } from './roll-plan.js';
+import { awaitMigrations } from '../clients/await-migrations.js';
 import { spareStandby } from '../clients/hold-clients.js';
 import { runNodeCommand } from '../shared/node-commands.js';
 import { endPause, pauseFailover } from '../leader/pause.js';
@@ -58,6 +59,13 @@ export async function restartServer(
     const view = await waitUntil(`a healthy cluster, before ${container} is restarted`, restartable, wait);
     const [node, primary] = [findNode(view, id), primaryOf(view)];
     if (node === undefined || primary === undefined) throw new Error(`a healthy cluster lacks ${container}`);
+    const isInPlace = primary.id === id && (lowers || votersOf(view).length === 1);
+    if (isInPlace) {
+      // first, because a migration could begin during this wait
+      await spareStandby(live, node);
+      const left = `${container} was not restarted`;
+      await awaitMigrations(live, { primary, report: nestedReport(progress), isRestart: true, left });
+    }
     if (primary.id === id && lowers) {
       await pauseFailover(live, view, pause);
       await runNodeCommand(container, ['lower'], { docker, fix });
@@ -68,7 +76,7 @@ export async function restartServer(
       const replayed = async () => (hasReplayed(await look(), id, primary) ? found(true) : notYet('it lags'));
       await waitUntil(`${container} to replay the lowered limits`, replayed, wait);
     }
-    await spareStandby(live, node);
+    if (!isInPlace) await spareStandby(live, node);
     await docker.stop([container]);
     await docker.start([container]);
     await endPause(live, await waitUntil(`${container} to be healthy`, healthy, wait), pause);

@@ -17,6 +17,7 @@ import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
 import { describeHolder, existing, type DepartureTools } from './departure-tools.js';
 import { isMember, whyRollingIsDone, whyUnreachable } from './departure.js';
 import { comparisonLimit } from './expect-agreement.js';
+import { awaitMigrations } from '../clients/await-migrations.js';
 import { spareStandby } from '../clients/hold-clients.js';
 import { runNodeCommand } from '../shared/node-commands.js';
 import { endPause, pauseFailover } from '../leader/pause.js';
@@ -134,7 +135,10 @@ class Replacement {
     if (node !== undefined) await spareStandby(live, node);
     const primary = primaryOf(view);
     if (primary?.id !== id) return;
-    if (await this.#isPrimaryFirst(view)) {
+    const lowers = await this.#isPrimaryFirst(view);
+    if (lowers || votersOf(view).length === 1)
+      await awaitMigrations(live, { primary, report, isRestart: true, left: 'it was not replaced and keeps running' });
+    if (lowers) {
       await report.step(`${container} takes its lowered settings without a switchover`, async () => {
         await pauseFailover(live, view, pause);
         await runNodeCommand(container, ['lower'], { docker: live.docker, fix });

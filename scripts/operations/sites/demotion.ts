@@ -18,6 +18,7 @@ import { askArchives } from '../backups/archive-record.js';
 import { archiveNow } from '../backups/make-backup.js';
 import { demotionFile, putBeside } from '../backups/store-files.js';
 import { storePasswords } from '../backups/stored-passwords.js';
+import { awaitMigrations } from '../clients/await-migrations.js';
 import { settle } from '../shared/settle.js';
 import { electionOf, endOf } from './end-of-wal.js';
 import { causesOf, onEach, runStep, type Results } from './node-steps.js';
@@ -74,6 +75,7 @@ export class Source {
       );
     this.#before = { view, archive };
     if (primaryOf(view) !== undefined) await this.#expectDemotable(view);
+    if (!isBegun) await this.#awaitMigrations(view);
     return isBegun;
   }
 
@@ -98,6 +100,14 @@ export class Source {
     await storePasswords(live.prefix, live.docker, this.report);
   }
 
+  /** A demotion that has begun must not wait: the primary may have no standby left to confirm a commit. */
+  async #awaitMigrations(view: ClusterView): Promise<void> {
+    const { live, report } = this;
+    const primary = primaryOf(view);
+    const left = `cluster ${live.prefix} was not demoted`;
+    if (primary !== undefined) await awaitMigrations(live, { primary, report, left });
+  }
+
   /** Call check() first. What is written and archived now need not be in the pause. */
   async flush(): Promise<void> {
     const { view } = this.#checked();
@@ -114,7 +124,10 @@ export class Source {
     const { prefix, docker } = this.live;
     const { view, archive } = this.#checked();
     const { id, target } = asker;
-    const demotion = (await this.#demotionFor(asker)) ?? { id, target, voters: votersOf(view) };
+    const begun = await this.#demotionFor(asker);
+    // again, because the target may have taken long to catch up
+    if (begun === undefined) await this.#awaitMigrations(view);
+    const demotion = begun ?? { id, target, voters: votersOf(view) };
     await writeSite(prefix, docker, { demotion });
     // the standbys first, so that none is promoted
     const standbys = await this.#stop(standbysOf(view), demotion);

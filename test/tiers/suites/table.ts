@@ -20,6 +20,8 @@ export const suites: readonly Suite[] = [
       ...inside('extension/server', 'bare-majority disk-space health held-up three-servers'),
       ...inside('extension/server', 'consumer-limit logical-slots slot-copies preferred-primary report-replica'),
       ...inside('faults', 'held-wal hung-processes moving-vote partial-majority past removed-server stalls vacuum'),
+      'extension/server/migrations',
+      'faults/migrations',
     ],
   },
   {

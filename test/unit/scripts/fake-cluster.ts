@@ -98,6 +98,7 @@ function answer(nodes: readonly FakeNode[], { port }: Endpoint, text: string): S
   if (nodes[id - 1]?.up !== true) throw new Error('connect ECONNREFUSED');
   const formed = nodes.every(({ up }) => up);
   const leads = id === 1 && formed;
+  if (text.includes('marks_migrations')) return [];
   if (text.includes('from pg_stat_replication')) {
     return nodes.slice(1).map((_, index) => ({
       application_name: `replica${index + 1}_0a1b`,

@@ -25,6 +25,7 @@
 #include "server/exit_cause.h"
 #include "server/first_snapshot.h"
 #include "server/gate.h"
+#include "server/migration_mark.h"
 #include "server/pool.h"
 #include "server/postmaster_probe.h"
 #include "server/refused_statements.h"
@@ -126,6 +127,7 @@ _PG_init(void)
 	pgraft_first_snapshot_install();
 	pgraft_refuse_statements();
 	pgraft_database_copy_install();
+	pgraft_migration_mark_install();
 	pgraft_subscriptions_guard();
 	pgraft_wal_receiver_preload();
 	pgraft_room_workers_install();

@@ -33,6 +33,8 @@ interface Given {
   readonly ending?: number;
   /** Where the poolers lead. */
   readonly target?: string;
+  /** Whether a migration runs outside the pool. */
+  readonly migrates?: (second: number, isHeld: boolean) => boolean;
 }
 
 function clusterWith(given: Given) {
@@ -82,6 +84,10 @@ function clusterWith(given: Given) {
     },
     sql: {
       query: async (_, text, { values = [], deadline }) => {
+        if (text.includes('marks_migrations')) {
+          const runs = given.migrates?.(second(), held);
+          return runs === true ? [{ who: 'a migration', seconds: 60, ended: true }] : [];
+        }
         filters.push(values.slice(0, 2));
         if (!text.includes('pg_terminate_backend')) {
           readWhileHeld.push(held);
@@ -177,6 +183,36 @@ describe('a planned change of the primary', () => {
     await change();
     expect(filters).toEqual(expected);
     expect(done).toContain('change');
+  });
+});
+
+describe('a migration outside the pool', () => {
+  it('is waited for without a hold', async () => {
+    const { done, change } = clusterWith({ migrates: () => true });
+    await expect(change()).rejects.toThrow('last seen: a migration');
+    expect(done).toEqual([]);
+  });
+
+  it('has the clients released if it has begun meanwhile, and is then waited for', async () => {
+    let hasBegun = false;
+    const { done, second, change } = clusterWith({ migrates: (now, isHeld) => (hasBegun ||= isHeld) && now < 10 });
+    await change();
+    expect(done).toEqual(['hold 15', 'release', 'hold 15', 'change', 'release']);
+    expect(second()).toBeGreaterThan(10);
+  });
+
+  it('is refused if that happens twice', async () => {
+    const { done, change } = clusterWith({ migrates: (_, isHeld) => isHeld });
+    await expect(change()).rejects.toThrow(
+      'has found this: a migration; nothing was changed. Let the migration finish',
+    );
+    expect(done).toEqual(['hold 15', 'release', 'hold 15', 'release']);
+  });
+
+  it('is ended by --force only when the clients are held', async () => {
+    const { done, change } = clusterWith({ migrates: () => true });
+    await change(true);
+    expect(done).toEqual(['hold 15', 'ended by --force: a migration', 'change', 'release']);
   });
 });
 

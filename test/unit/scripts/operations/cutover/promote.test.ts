@@ -40,6 +40,15 @@ describe('a planned promotion (R46)', () => {
     expect(seen).toEqual({ demotion: 'asked', stop: 'west', archive, end: 'accepted', seed: 1 });
   });
 
+  it.each(['before it', 'while the target catches up'])('is refused for a migration that begins %s', async (when) => {
+    const { world, east, promote } = twoSites();
+    const begin = () => east.rows.push([/marks_migrations/, () => [{ who: 'a migration', seconds: 1 }]]);
+    if (when === 'before it') begin();
+    else world.before(/west . record site/, begin);
+    await expect(promote()).rejects.toThrow(/last seen: a migration; .*cluster east was not demoted/);
+    expect([east.primary?.id, recordOf(east).demotion]).toEqual([1, undefined]);
+  });
+
   it('causes no failover in the source', async () => {
     const { east, promote } = twoSites();
     await promote();

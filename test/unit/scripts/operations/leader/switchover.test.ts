@@ -136,7 +136,7 @@ describe('switchover', () => {
     fakeLive(3, async (text, { port }) => {
       const id = port - 5431;
       if (text.includes('pgraft_transfer_leadership($1)')) return Promise.resolve().then(call);
-      if (text.includes('from pg_stat_activity')) return changers(id);
+      if (text.includes('add_node|remove_node')) return changers(id);
       return text.includes('as confirming')
         ? [{ writable: id === writer(), synchronous_names: 'ANY 1 (a, b)', confirming: confirming() }]
         : undefined;
