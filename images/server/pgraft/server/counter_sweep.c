@@ -30,6 +30,7 @@
 #include "net/clock.h"
 #include "server/counter_sweep.h"
 #include "server/latch_wait.h"
+#include "server/room_watch.h"
 #include "server/shared.h"
 #include "server/table_sample.h"
 
@@ -327,14 +328,10 @@ bool
 pgraft_sweep_is_due(void)
 {
 	const PgraftSweep *sweep = &pgraft_shared->sweep;
-	PgraftRoleStatus role;
 
-	if (sweep->ended || pgraft_now_ms() < sweep->not_before_ms || !AutoVacuumingActive())
-		return false;
-
-	/* Reading the catalogs sets hint bits, which take room in the WAL. */
-	pgraft_copy_role(&role);
-	return !role.low_on_disk;
+	/* Below the floor, the vacuums that the sweep causes would use up the room that is kept for making room. */
+	return !sweep->ended && pgraft_now_ms() >= sweep->not_before_ms && AutoVacuumingActive() &&
+		   pgraft_published_room() >= 0;
 }
 
 void
