@@ -66,7 +66,9 @@ export function forming(group: () => ServerGroup): void {
       const slots = 'SELECT slot_name::text, active FROM pg_replication_slots ORDER BY 1';
       expect((await group().primary.query(slots)).rows).toEqual([
         { slot_name: 'pgraft_node_2', active: true },
+        { slot_name: 'pgraft_node_2_kept', active: false },
         { slot_name: 'pgraft_node_3', active: true },
+        { slot_name: 'pgraft_node_3_kept', active: false },
       ]);
       const [standby] = group().standbys;
       const thief = standby?.attempt([

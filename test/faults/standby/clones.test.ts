@@ -81,6 +81,6 @@ describe('a clone', () => {
     await whole(cluster, 60_000);
     expect(await one.log()).not.toContain(replaced);
     await becomesTrue(one, '(SELECT count(*) = 8 FROM note)');
-    await becomesTrue(primary, '(SELECT bool_and(active) FROM pg_replication_slots)');
+    await becomesTrue(primary, "(SELECT bool_and(active) FROM pg_replication_slots WHERE slot_name !~ '_kept$')");
   });
 });

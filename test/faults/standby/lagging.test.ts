@@ -67,6 +67,8 @@ it('a slot that was invalidated while its WAL stayed retains WAL again once its 
   await primary.exec('kill', '-CONT', worker, archiver);
 
   await becomesTrue(primary, slotOf(other, "active AND wal_status = 'reserved' AND invalidation_reason IS NULL"));
+  const kept = `SELECT wal_status FROM pg_replication_slots WHERE slot_name = 'pgraft_node_${other.id}_kept'`;
+  await becomesTrue(primary, `(${kept}) = 'reserved'`);
   await whole(cluster, 60_000, unhurried);
   expect(await other.log()).not.toContain(replaced);
 });

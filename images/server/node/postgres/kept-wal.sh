@@ -16,7 +16,7 @@ readonly needed_wal="
     FROM pg_control_checkpoint()
    WHERE CASE WHEN pg_is_in_recovery() THEN EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')
                 AND EXISTS (SELECT FROM pg_replication_slots WHERE slot_name ~ '^pgraft_node_[0-9]+$' AND wal_status IN ('reserved', 'extended'))
-              ELSE NOT EXISTS (SELECT FROM pg_replication_slots WHERE starts_with(slot_name, 'pgraft_node_') AND NOT active) END
+              ELSE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name ~ '^pgraft_node_[0-9]+(_clone)?\$' AND NOT active) END
      AND (SELECT count(*) = 3 FROM pg_settings
            WHERE name IN ('wal_keep_size', 'min_wal_size', 'max_slot_wal_keep_size') AND sourcefile LIKE '%/sized-wal.conf')"
 

@@ -6,7 +6,8 @@
 # with hot_standby off, PostgreSQL skips the check.
 
 # Slots and senders beside the consumers': each of eight other servers may copy the data on two connections, and query on
-# a third. Unless maxConsumers is declared, the senders stay as in the released versions, whose standbys cannot follow a
+# a third. Each has two slots, and a third while it is cloned as a new member.
+# Unless maxConsumers is declared, the senders stay as in the released versions, whose standbys cannot follow a
 # primary with more (server/consumer_limit.h). cluster/settings/postgres.ts has the same.
 readonly servers_share=24
 max_consumers=20 wal_senders=20

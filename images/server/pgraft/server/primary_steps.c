@@ -347,15 +347,18 @@ release_queue(PgraftTick *tick)
 		pgraft_slots_keep(&own[-1].node_id, 1, own->fork_lsn - needed, PGRAFT_SLOT_FORWARD);
 }
 
-/* Once per promotion, so that WAL is not reserved again and again for a server that stays away. */
 static void
 keep_wal_for_others(PgraftTick *tick, uint64_t term)
 {
 	int32_t ids[PGRAFT_MAX_NODES];
+	const int n = other_members(&tick->raft, ids);
 
+	pgraft_slots_release_confirmed(ids, n);
+
+	/* Once per promotion, so that WAL is not reserved again and again for a server that stays away. */
 	if (tick->kept_wal_term == term)
 		return;
-	pgraft_slots_reserve(ids, other_members(&tick->raft, ids));
+	pgraft_slots_reserve(ids, n);
 	pgraft_backfill_archive(own_entry(tick)->timeline);
 	release_queue(tick);
 	tick->kept_wal_term = term;

@@ -20,14 +20,24 @@
 /* With the prefix, because a primary of an earlier version then drops the slot instead of keeping it for ever. */
 #define CLONE_SUFFIX "_clone"
 
+/* A member's slots: the one that it streams on, and the one that keeps what it would ask for next. */
+#define KEPT_SUFFIX "_kept"
+static const char *const member_suffixes[] = {"", KEPT_SUFFIX};
+
 /* Time from creating a clone's slot to using it, and from the end of the copy until its server is heard as a member. */
 #define CLONE_BEGINS_MS 10000
 #define CLONE_JOINS_MS	(30 * 60 * 1000)
 
+static void
+name_with(const char *suffix, int32_t node_id, char *buf, size_t size)
+{
+	snprintf(buf, size, PREFIX "%d%s", node_id, suffix);
+}
+
 void
 pgraft_slot_name(int32_t node_id, char *buf, size_t size)
 {
-	snprintf(buf, size, PREFIX "%d", node_id);
+	name_with("", node_id, buf, size);
 }
 
 bool
@@ -87,11 +97,12 @@ is_of(const char *slot, const int32_t *node_ids, int n)
 	char name[PGRAFT_SLOT_NAME_SIZE];
 
 	for (int i = 0; i < n; i++)
-	{
-		pgraft_slot_name(node_ids[i], name, sizeof name);
-		if (strcmp(slot, name) == 0)
-			return true;
-	}
+		for (size_t k = 0; k < lengthof(member_suffixes); k++)
+		{
+			name_with(member_suffixes[k], node_ids[i], name, sizeof name);
+			if (strcmp(slot, name) == 0)
+				return true;
+		}
 	return false;
 }
 
@@ -177,12 +188,14 @@ pgraft_slots_create(const int32_t *node_ids, int n)
 {
 	char name[PGRAFT_SLOT_NAME_SIZE];
 
-	for (int i = 0; i < n; i++)
-	{
-		pgraft_slot_name(node_ids[i], name, sizeof name);
-		if (!is_usable(name) && !create(name))
-			return false;
-	}
+	/* The slots for streams come first, so that no failure with another slot keeps a member from streaming. */
+	for (size_t k = 0; k < lengthof(member_suffixes); k++)
+		for (int i = 0; i < n; i++)
+		{
+			name_with(member_suffixes[k], node_ids[i], name, sizeof name);
+			if (!is_usable(name) && !create(name))
+				return false;
+		}
 	return true;
 }
 
@@ -207,21 +220,28 @@ reserve(ReplicationSlot *slot, XLogRecPtr from, PgraftSlotMove move)
  * A concurrent checkpoint may still remove the oldest of that WAL.
  */
 static void
+reserve_named(const char *name, XLogRecPtr from, PgraftSlotMove move)
+{
+	ReplicationSlot *slot;
+
+	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
+	slot = SearchNamedReplicationSlot(name, false);
+	if (slot != NULL)
+		reserve(slot, from, move);
+	LWLockRelease(ReplicationSlotControlLock);
+}
+
+static void
 reserve_all(const int32_t *node_ids, int n, XLogRecPtr from, PgraftSlotMove move)
 {
 	char name[PGRAFT_SLOT_NAME_SIZE];
 
-	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
 	for (int i = 0; i < n; i++)
-	{
-		ReplicationSlot *slot;
-
-		pgraft_slot_name(node_ids[i], name, sizeof name);
-		slot = SearchNamedReplicationSlot(name, false);
-		if (slot != NULL)
-			reserve(slot, from, move);
-	}
-	LWLockRelease(ReplicationSlotControlLock);
+		for (size_t k = 0; k < lengthof(member_suffixes); k++)
+		{
+			name_with(member_suffixes[k], node_ids[i], name, sizeof name);
+			reserve_named(name, from, move);
+		}
 
 	/* Also if no slot has moved, to end what pgraft_slots_resume() retains without one. */
 	ReplicationSlotsComputeRequiredLSN();
@@ -316,24 +336,78 @@ slot_user(int32_t node_id)
 	return pid;
 }
 
-int64_t
-pgraft_slot_lag(int32_t node_id, uint64_t flushed)
+/* What the stream on the member's slot has confirmed; 0 if there is none, or it has not replied yet. */
+static XLogRecPtr
+confirmed_by(int32_t node_id)
 {
 	pid_t pid = slot_user(node_id);
+	XLogRecPtr confirmed = InvalidXLogRecPtr;
 
-	for (int i = 0; pid != 0 && i < max_wal_senders; i++)
+	for (int i = 0; pid != 0 && i < max_wal_senders && XLogRecPtrIsInvalid(confirmed); i++)
 	{
 		WalSnd *walsender = &WalSndCtl->walsnds[i];
-		XLogRecPtr confirmed = InvalidXLogRecPtr;
 
 		SpinLockAcquire(&walsender->mutex);
 		if (walsender->pid == pid)
 			confirmed = walsender->flush;
 		SpinLockRelease(&walsender->mutex);
-		if (!XLogRecPtrIsInvalid(confirmed))
-			return flushed > confirmed ? (int64_t) (flushed - confirmed) : 0;
 	}
-	return -1;
+	return confirmed;
+}
+
+int64_t
+pgraft_slot_lag(int32_t node_id, uint64_t flushed)
+{
+	const XLogRecPtr confirmed = confirmed_by(node_id);
+
+	if (XLogRecPtrIsInvalid(confirmed))
+		return -1;
+	return flushed > confirmed ? (int64_t) (flushed - confirmed) : 0;
+}
+
+/* 0 if the slot is missing or has no position. */
+static XLogRecPtr
+position_of(const char *name)
+{
+	ReplicationSlot *slot;
+	XLogRecPtr position = InvalidXLogRecPtr;
+
+	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
+	slot = SearchNamedReplicationSlot(name, false);
+	if (slot != NULL)
+	{
+		SpinLockAcquire(&slot->mutex);
+		position = slot->data.restart_lsn;
+		SpinLockRelease(&slot->mutex);
+	}
+	LWLockRelease(ReplicationSlotControlLock);
+	return position;
+}
+
+/*
+ * Only a stream's reply counts.  The position of an idle slot may lie in a record that a crash has cut off, and this
+ * timeline has other WAL there.
+ */
+void
+pgraft_slots_release_confirmed(const int32_t *node_ids, int n)
+{
+	char name[PGRAFT_SLOT_NAME_SIZE];
+
+	for (int i = 0; i < n; i++)
+	{
+		const XLogRecPtr confirmed = confirmed_by(node_ids[i]);
+		XLogRecPtr needed;
+
+		name_with(KEPT_SUFFIX, node_ids[i], name, sizeof name);
+		if (XLogRecPtrIsInvalid(confirmed) ||
+			(confirmed - 1) / wal_segment_size <= position_of(name) / wal_segment_size)
+			continue;
+		needed = pgraft_wal_needed_after(confirmed);
+		if (XLogRecPtrIsInvalid(needed))
+			continue;
+		reserve_named(name, needed, PGRAFT_SLOT_FORWARD);
+		ReplicationSlotsComputeRequiredLSN();
+	}
 }
 
 static bool

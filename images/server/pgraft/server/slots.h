@@ -1,9 +1,14 @@
 /*
  * slots.h
- *	  One physical replication slot per other member (safety.md R10).
+ *	  Two physical replication slots per other member (safety.md R10, R30).
  *
- * A slot has only one active user, so no member can confirm twice.  It also retains that member's WAL, on every server
- * and across restarts, up to max_slot_wal_keep_size.
+ * A member streams on pgraft_node_<id>.  A slot has only one active user, so no member can confirm twice.  The slots also
+ * retain that member's WAL, on every server and across restarts, up to max_slot_wal_keep_size.
+ *
+ * PostgreSQL sets the first slot to whatever the member confirms, which is not what it needs.  The member may stop inside
+ * a record, and then asks for the segment in which that record begins.  And a new stream first confirms only what is
+ * replayed, which can move the slot back far enough to be invalidated.  So nobody streams on pgraft_node_<id>_kept, and
+ * the primary moves it only forward, to the segment that the member would ask for.
  *
  * A checkpoint reads the lowest slot when it begins.  At its end it invalidates each slot that was set below that
  * meanwhile, and removes the WAL.  So slots must have their positions before a checkpoint, and should not move back.
@@ -65,6 +70,9 @@ extern void pgraft_slots_reserve(const int32_t *node_ids, int n);
  * begins later, as on a clone, from there.
  */
 extern void pgraft_slots_keep(const int32_t *node_ids, int n, uint64_t from, PgraftSlotMove move);
+
+/* On the primary, on every tick: moves the second slot of each member that streams past the WAL that it needs no more. */
+extern void pgraft_slots_release_confirmed(const int32_t *node_ids, int n);
 
 /* Whether any server's slot retains no WAL. */
 extern bool pgraft_slots_lack_position(void);

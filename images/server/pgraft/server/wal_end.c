@@ -419,3 +419,48 @@ pgraft_wal_begin(void)
 	list_free_deep(history);
 	return oldest * wal_segment_size;
 }
+
+/* How many bytes of records lie between the beginning of a segment and a later position. */
+static uint64
+record_bytes(XLogRecPtr begin, XLogRecPtr position)
+{
+	const uint64 size = position - begin;
+	const uint64 pages = (size + XLOG_BLCKSZ - 1) / XLOG_BLCKSZ;
+	const uint64 segments = (size + wal_segment_size - 1) / wal_segment_size;
+	const uint64 headers = (pages - segments) * SizeOfXLogShortPHD + segments * SizeOfXLogLongPHD;
+
+	return size > headers ? size - headers : 0;
+}
+
+/* False if the segment is gone, or was recycled. */
+static bool
+read_first_page(List *history, XLogSegNo segment, char *buf)
+{
+	const XLogRecPtr begin = segment * wal_segment_size;
+	const int fd = open_file(timeline_of(history, segment), segment);
+	bool found;
+
+	if (fd < 0)
+		return false;
+	found = read_block(fd, buf, begin) && is_page_of(buf, begin);
+	close(fd);
+	return found;
+}
+
+/* A segment's header tells how much is left of the record that runs into it, so no record has to be read. */
+XLogRecPtr
+pgraft_wal_needed_after(XLogRecPtr received)
+{
+	List *history = readTimeLineHistory(current_timeline());
+	PGAlignedXLogBlock block;
+	const XLogPageHeaderData *header = (const XLogPageHeaderData *) block.data;
+	XLogSegNo segment = (received - 1) / wal_segment_size;
+	bool found;
+
+	while ((found = read_first_page(history, segment, block.data)) &&
+		   (header->xlp_info & XLP_FIRST_IS_CONTRECORD) != 0 &&
+		   header->xlp_rem_len > record_bytes(segment * wal_segment_size, received))
+		segment--;
+	list_free_deep(history);
+	return found ? segment * wal_segment_size : InvalidXLogRecPtr;
+}

@@ -51,4 +51,11 @@ extern void pgraft_wal_withdraw_give_up(void);
 /* Beginning of the oldest segment in pg_wal, of whatever timeline; 0 if there is none. */
 extern XLogRecPtr pgraft_wal_begin(void);
 
+/*
+ * On the primary: the beginning of the oldest segment that a standby may ask for once it has received the WAL before this
+ * position.  That is the segment with the last byte of it, or the one where a record begins that it has only in part.
+ * 0 if this server does not have that segment.
+ */
+extern XLogRecPtr pgraft_wal_needed_after(XLogRecPtr received);
+
 #endif
