@@ -28,3 +28,10 @@ export function alarmsIn(log: string, outages: readonly Outage[]): string[] {
 export function recycledIn(log: string): number {
   return [...log.matchAll(/ removed, (\d+) recycled;/g)].reduce((sum, [, count]) => sum + Number(count), 0);
 }
+
+/** The errors for lack of room that a subscription's worker has got. With `disable_on_error`, each would end the subscription. */
+export function subscriptionErrorsIn(log: string): string[] {
+  const error =
+    /\bERROR: +(.*(?:short of room|No space left).*)\n(?:.*\b(?:DETAIL|HINT): .*\n)*.*\bCONTEXT: +processing remote data/g;
+  return [...log.matchAll(error)].map(([, message = '']) => message);
+}

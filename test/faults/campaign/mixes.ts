@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { atOnce } from '../bulk/schedule.js';
 import { losses } from '../verbs/losses.js';
 import { processNames } from '../verbs/processes.js';
-import { leavesFilesInCrash, oversizedNames, type Overflow } from './oversized.js';
+import { fillNames, leavesFilesInCrash, oversizedNames, type Overflow } from './oversized.js';
 import type { Act, Blow, Burst, Cut, Mix, OccasionName, Round, SideLoadName, Step } from './schedule.js';
 
 export const mixes: readonly Mix[] = [
@@ -91,7 +91,7 @@ function faultsOf(mix: Exclude<Mix, 'old-age'>, nodes: number, number: number): 
     case 'all':
       // in turn, so that a short campaign has some too
       if (number % 5 === 3) return faultsOf('volleys', nodes, number);
-      if (number % 10 === 5) return weighted([1, fc.record({ overflow: overflowArbitrary(nodes) })]);
+      if (number % 10 === 5) return weighted([1, fc.record({ overflow: overflowArbitrary(nodes, oversizedNames) })]);
       return weighted(
         [8, someSteps(nodes)],
         [2 * withOthers, lossy(nodes)],
@@ -104,8 +104,12 @@ function faultsOf(mix: Exclude<Mix, 'old-age'>, nodes: number, number: number): 
       );
     case 'volleys':
       return weighted([1, volley(nodes)]);
-    case 'full-disks':
-      return weighted([3, fc.record({ overflow: overflowArbitrary(nodes) })], [2, overflowBesideStep(nodes)]);
+    case 'full-disks': {
+      // in turn, so that the first three rounds have every fill, and the next three have statements
+      const fill = fillNames[(number - 1) % (2 * fillNames.length)];
+      const overflow = overflowArbitrary(nodes, fill === undefined ? oversizedNames : [fill]);
+      return weighted([3, fc.record({ overflow })], [2, overflowBesideStep(nodes, overflow)]);
+    }
     case 'taken-back':
       return weighted([1, takeBack(nodes)]);
     case 'failovers':
@@ -239,13 +243,13 @@ function volley(nodes: number): fc.Arbitrary<Partial<Faults>> {
 }
 
 /** The least room is on the primary, on one standby, or on all of them. */
-function overflowArbitrary(nodes: number): fc.Arbitrary<Overflow> {
+function overflowArbitrary(nodes: number, names: readonly Overflow['statement'][]): fc.Arbitrary<Overflow> {
   const standbys = positionsOf(nodes).slice(1);
   const ofStandbys = (nodes > 1 ? [1, standbys.length] : []).map((count) =>
     fc.shuffledSubarray(standbys, { minLength: count, maxLength: count }),
   );
   return fc.record({
-    statement: fc.constantFrom(...oversizedNames),
+    statement: fc.constantFrom(...names),
     tight: fc.oneof(fc.constant([0]), ...ofStandbys),
     room: fc.integer({ min: 100, max: 250 }),
     // beyond the reserve of 400 MB, a standby that the majority can spare runs full before the statement is ended
@@ -254,8 +258,8 @@ function overflowArbitrary(nodes: number): fc.Arbitrary<Overflow> {
 }
 
 /** One ordinary fault while the statement runs. The primary is killed only where that leaves no files for an operator. */
-function overflowBesideStep(nodes: number): fc.Arbitrary<Partial<Faults>> {
-  return fc.tuple(overflowArbitrary(nodes), order(nodes)).chain(([overflow, [victim = 0]]) => {
+function overflowBesideStep(nodes: number, overflows: fc.Arbitrary<Overflow>): fc.Arbitrary<Partial<Faults>> {
+  return fc.tuple(overflows, order(nodes)).chain(([overflow, [victim = 0]]) => {
     const ofPrimary = [
       ...(nodes > 1 ? (['switchover'] as const) : []),
       ...(leavesFilesInCrash(overflow.statement) ? [] : (['kill'] as const)),

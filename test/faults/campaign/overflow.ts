@@ -17,6 +17,7 @@ import {
   oversized,
   type Overflow,
   type Oversized,
+  type OversizedName,
 } from './oversized.js';
 import { despiteFailovers } from './own-failovers.js';
 
@@ -29,8 +30,8 @@ const excess = 256;
 const othersAdd = 64;
 /** Megabytes of a statement that fits, and is large enough to be ended by a server that is still short of room. */
 const fitting = 24;
-const diskFull = '53100';
-const namesServer = /the disk of server \S+ is short of room/;
+export const diskFull = '53100';
+export const namesServer = /the disk of server \S+ is short of room/;
 const conflictWithRecovery = '40001';
 /** The kernel's words: the disk was full before anybody ended the statement. */
 const noSpace = /No space left on device/;
@@ -61,7 +62,7 @@ interface Ending {
 }
 
 /** @throws UserError when the cluster does not recover beside the fillers */
-export async function playOverflow(overflow: Overflow, setting: OverflowSetting): Promise<void> {
+export async function playOverflow(overflow: Overflow<OversizedName>, setting: OverflowSetting): Promise<void> {
   const { cluster, ordered, victims, signal, tell, object } = setting;
   const position = overflow.statement === 'temporary files' ? (overflow.tight[0] ?? 0) : 0;
   const server = ordered[position] as FaultServer;
@@ -119,7 +120,7 @@ function isExpected({ code, message }: Ending, isDisturbed: boolean, place: Plac
 }
 
 /** All servers are back, the statement's files are gone on each, and small and large writes succeed. */
-async function recovers({ cluster, load }: OverflowSetting, dataBefore: number): Promise<void> {
+export async function recovers({ cluster, load }: OverflowSetting, dataBefore: number): Promise<void> {
   await goesOn(load, deadline);
   await whole(cluster, deadline, unhurried);
   const most = Math.ceil(dataBefore + othersAdd);
@@ -158,12 +159,12 @@ function writeLittle({ endpoints }: FaultCluster, object: (sentence: string) => 
   });
 }
 
-function codeOf(error: unknown): string | undefined {
+export function codeOf(error: unknown): string | undefined {
   return (error as { code?: string }).code;
 }
 
 /** @param free megabytes, for each of the servers */
-function leaveFree(servers: readonly FaultServer[], free: readonly number[]): Fault {
+export function leaveFree(servers: readonly FaultServer[], free: readonly number[]): Fault {
   const fill = async (server: FaultServer, index: number) => {
     const surplus = (await measureDisk(server)).available - (free[index] ?? 0);
     if (surplus > 0) await server.exec('fallocate', '--length', `${surplus}M`, `${directory}/filler`);
@@ -180,7 +181,7 @@ function leaveFree(servers: readonly FaultServer[], free: readonly number[]): Fa
 }
 
 /** In megabytes. */
-async function measureDisk(server: FaultServer): Promise<{ size: number; available: number }> {
+export async function measureDisk(server: FaultServer): Promise<{ size: number; available: number }> {
   const output = await server.exec('df', '--output=size,avail', '--block-size=1M', directory);
   const [, size, available] = /(\d+) +(\d+)$/.exec(output) ?? [];
   if (size === undefined) throw new Error(`df gave no figures for ${server.name}: ${output}`);
@@ -188,7 +189,7 @@ async function measureDisk(server: FaultServer): Promise<{ size: number; availab
 }
 
 /** Megabytes of data on the server that has most, once all have replayed what was written. */
-async function largestData(cluster: FaultCluster): Promise<number> {
+export async function largestData(cluster: FaultCluster): Promise<number> {
   await despiteFailovers(cluster, async () => {
     const primary = await cluster.primary(deadline);
     await everyStandbyReplayed(primary, cluster.others(primary), deadline);
@@ -205,7 +206,7 @@ async function dataOf(server: FaultServer): Promise<number> {
   return row.size;
 }
 
-async function promotionOf(cluster: FaultCluster): Promise<number | null | undefined> {
+export async function promotionOf(cluster: FaultCluster): Promise<number | null | undefined> {
   const look = async () => (await cluster.statuses()).find((status) => status?.writable === true)?.promotion_term;
   return eventually('a primary that accepts commits', look, (term) => term !== undefined, deadline);
 }

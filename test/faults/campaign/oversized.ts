@@ -11,9 +11,18 @@ export const oversizedNames = [
 
 export type OversizedName = (typeof oversizedNames)[number];
 
-/** A statement that is too large, on disks with unequal room. */
-export interface Overflow {
-  readonly statement: OversizedName;
+/** What fills the disks in small steps. */
+export const fillNames = ['small transactions', 'large objects', 'a subscription'] as const;
+
+export type FillName = (typeof fillNames)[number];
+
+export function isFill(name: OversizedName | FillName): name is FillName {
+  return fillNames.some((fill) => fill === name);
+}
+
+/** A statement that is too large, or many small ones, on disks with unequal room. */
+export interface Overflow<Name = OversizedName | FillName> {
+  readonly statement: Name;
   /** Positions of the servers with the least room. Temporary files are written on the first of them. */
   readonly tight: readonly number[];
   /** Megabytes that those servers have above their reserve, unless a clone needs more. */
@@ -73,7 +82,7 @@ export function oversized(name: OversizedName, megabytes: number): Oversized {
 }
 
 /** Whether a crash of the primary during the statement leaves files that belong to no relation, as in any PostgreSQL. */
-export function leavesFilesInCrash(name: OversizedName): boolean {
+export function leavesFilesInCrash(name: OversizedName | FillName): boolean {
   return name === 'CREATE TABLE AS' || name === 'CREATE INDEX' || name === 'ALTER TABLE';
 }
 

@@ -3,9 +3,9 @@ import type { Endpoint } from '../../../cluster/endpoints.js';
 import { UserError } from '../../../scripts/lib/errors.js';
 import type { Rig, TestHost } from '../../hosts/rig.js';
 import { eventually } from '../../support/eventually.js';
-import { openSession, type Login } from '../../support/primary-connection.js';
+import { openSession, type Login, type Session } from '../../support/primary-connection.js';
 import { SessionLoop } from '../../support/session-loop.js';
-import { docker, dockerLines, mustRun, run } from '../../support/shell.js';
+import { docker, dockerLines, mustRun, run, type Ended } from '../../support/shell.js';
 import { superuser, type FaultCluster } from '../fault-cluster.js';
 
 const login: Login = { user: 'postgres', password: '', database: 'postgres' };
@@ -44,6 +44,7 @@ export class Publisher {
   /** While the subscription catches up. One that is slower than the writes would otherwise lag more after each round. */
   #isResting = false;
   #writes: SessionLoop | undefined;
+  #open: (() => Promise<Session>) | undefined;
 
   private constructor(
     private readonly container: string,
@@ -93,6 +94,22 @@ export class Publisher {
     ];
   }
 
+  /** Each statement is a transaction on the publisher. Its table `flood` is published too, and is empty between the rounds. */
+  async send(statements: readonly string[]): Promise<void> {
+    if (this.#open === undefined) throw new Error('the publisher has not been started');
+    const session = await this.#open();
+    try {
+      for (const statement of statements) await session.client.query(statement);
+    } finally {
+      session.destroy();
+    }
+  }
+
+  /** A command in its container, which reaches the servers as they reach each other. */
+  async run(...command: string[]): Promise<Ended> {
+    return run('docker', [...this.#engine, 'exec', this.container, ...command]);
+  }
+
   async remove(): Promise<void> {
     await this.#writes?.end();
     await run('docker', [...this.#engine, 'rm', '--force', '--volumes', this.container]);
@@ -117,13 +134,12 @@ export class Publisher {
     await mustRun('docker', shell, { input: settings, deadline: startDeadline });
     const endpoint = await this.#endpoint(rig);
     const open = async () => openSession(endpoint, login, { patience });
-    const session = await open();
-    try {
-      await session.client.query('CREATE TABLE published (id int PRIMARY KEY)');
-      await session.client.query('CREATE PUBLICATION published FOR TABLE published');
-    } finally {
-      session.destroy();
-    }
+    this.#open = open;
+    await this.send([
+      'CREATE TABLE published (id int PRIMARY KEY)',
+      'CREATE TABLE flood (id int PRIMARY KEY, line text)',
+      'CREATE PUBLICATION published FOR TABLE published, flood',
+    ]);
     this.#writes = new SessionLoop({
       open,
       work: async ({ client }) => {
@@ -139,6 +155,8 @@ export class Publisher {
     const primary = await cluster.primary();
     // no key: a row that comes twice must be seen, not refused
     await primary.query('CREATE TABLE published (id int)', [], inApplication);
+    // not compressed, so that a line takes little room on the publisher and all of its length here
+    await primary.query('CREATE TABLE flood (id int, line text STORAGE EXTERNAL)', [], inApplication);
     const connection = `host=${this.host?.address ?? this.container} user=${login.user} dbname=${login.database}`;
     const subscribe = `CREATE SUBSCRIPTION published CONNECTION '${connection}' PUBLICATION published`;
     await primary.query(subscribe, [], inApplication, startDeadline);

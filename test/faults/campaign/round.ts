@@ -24,9 +24,12 @@ import { killProcess, NoSuchProcessError, stopProcess } from '../verbs/processes
 import { pauseReplay } from '../verbs/replay.js';
 import { burst } from './ageing.js';
 import type { Outage } from './alarms.js';
+import { playFill } from './floor.js';
 import type { Ledger } from './ledger.js';
 import { occasionOf } from './occasions.js';
 import { playOverflow } from './overflow.js';
+import { isFill } from './oversized.js';
+import type { Publisher } from './publisher.js';
 import type { Act, Blow, Cut, OccasionName, Round, Step } from './schedule.js';
 import { takeBackCommit } from './take-back.js';
 import { playVolley } from './volley.js';
@@ -77,10 +80,11 @@ interface Setting {
   readonly cluster: FaultCluster;
   readonly ledger: Ledger;
   readonly load: WriteLoad;
+  readonly publisher: Publisher;
   readonly able: Abilities;
   /** Hears of each fault when it is there. */
   readonly report: (outcome: Outcome) => void;
-  /** Hears of what the servers did wrong about a statement that does not fit. */
+  /** Hears of what the servers did wrong about writes that do not fit. */
   readonly object: (sentence: string) => void;
   /** Ends the round early; what is broken is healed first. */
   readonly signal: AbortSignal;
@@ -153,7 +157,10 @@ async function breakAndHeal(round: Round, ordered: readonly FaultServer[], setti
     if (round.overflow === undefined) await beside();
     else {
       const victims = round.victims.map((position) => ordered[position] as FaultServer);
-      await playOverflow(round.overflow, { ...setting, ordered, victims, beside, tell });
+      const onFullDisks = { ...setting, ordered, victims, beside, tell };
+      const { statement } = round.overflow;
+      if (isFill(statement)) await playFill({ ...round.overflow, statement }, onFullDisks);
+      else await playOverflow({ ...round.overflow, statement }, onFullDisks);
     }
     if (round.cut !== undefined) await cutPower(round.cut);
     if (round.takeBack) await takeBack();

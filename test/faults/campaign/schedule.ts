@@ -42,7 +42,7 @@ export type OccasionName = 'a clone' | 'a rewind' | 'a roll' | 'a removal' | 'an
 /**
  * Which faults are drawn: every kind, mostly those that depose the primary, power cuts alone, or the last two in turn. With `hosts`
  * the servers are on test hosts, and most faults are of their network and their power. `taken-back` has only the rounds
- * of that name, which need five servers, `volleys` only volleys, and `full-disks` only statements that do not fit.
+ * of that name, which need five servers, `volleys` only volleys, and `full-disks` only writes that do not fit.
  */
 export type Mix = 'all' | 'failovers' | 'power' | 'old-age' | 'hosts' | 'taken-back' | 'volleys' | 'full-disks';
 
@@ -97,7 +97,7 @@ export interface Round {
   readonly takeBack: boolean;
   /** Instead of steps, one primary after the other is deposed. */
   readonly volley: readonly Blow[];
-  /** A statement that does not fit. The times of the steps count from its begin. */
+  /** Writes that do not fit. The times of the steps count from their begin. */
   readonly overflow: Overflow | undefined;
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { alarmsIn, recycledIn } from '../../faults/campaign/alarms.js';
+import { alarmsIn, recycledIn, subscriptionErrorsIn } from '../../faults/campaign/alarms.js';
 import { checkOf, contentQuery, idsFrom } from '../../faults/campaign/contents.js';
 import { Deliveries } from '../../faults/campaign/deliveries.js';
 import { mutantNames, mutatedFiles } from '../../faults/campaign/mutants.js';
@@ -34,6 +34,18 @@ describe("a server's log in a campaign", () => {
     const panic = 'PANIC:  could not fsync file "pg_replslot/clone.tmp": Input/output error';
     const lines = [at(1, `pgraft-node: copies the data of db:5432, again (${panic})`), at(2, `[115] ${panic}`)];
     expect(alarmsIn(lines.join('\n'), [])).toEqual([lines[1]]);
+  });
+
+  it("tells a subscription's error for lack of room from a client's, and from a worker that stops to wait", () => {
+    const short = 'the disk of server replica1 is short of room';
+    const [detail, context] = [
+      'DETAIL:  That disk has 60 MB free.',
+      'CONTEXT:  processing remote data for origin "pg_1"',
+    ];
+    const errorsIn = (...lines: string[]) => subscriptionErrorsIn(lines.map((line) => at(1, `[7] ${line}`)).join('\n'));
+    expect(errorsIn(`ERROR:  ${short}`, detail, context)).toEqual([short]);
+    const stops = 'FATAL:  pgraft: this worker stops until there is more room on the disks';
+    expect(errorsIn(`ERROR:  ${short}`, detail, 'STATEMENT:  INSERT', stops, context)).toEqual([]);
   });
 
   it('tells how many segments were recycled', () => {

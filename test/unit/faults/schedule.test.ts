@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { losses } from '../../faults/verbs/losses.js';
 import { mixes, sideLoads } from '../../faults/campaign/mixes.js';
-import { freeSpaceFor, leavesFilesInCrash, oversizedNames } from '../../faults/campaign/oversized.js';
+import { fillNames, freeSpaceFor, leavesFilesInCrash, oversizedNames } from '../../faults/campaign/oversized.js';
 import { blockLength, describeRound, roundOf, type Mix } from '../../faults/campaign/schedule.js';
 
 const numbers = Array.from({ length: 4 * blockLength }, (_, index) => index + 1);
@@ -135,13 +135,19 @@ describe('the rounds of a fault campaign', () => {
     for (const { volley } of roundsOn(3, 'volleys', 50)) expect(volley.length).toBeGreaterThan(1);
   });
 
-  it('try every statement that does not fit with the least room on the primary, on one standby and on both', () => {
-    const drawn = roundsOn(3, 'full-disks', 200).map(
+  it('try every fill and every statement that does not fit with the least room on the primary, on one standby and on both', () => {
+    const drawn = roundsOn(3, 'full-disks', 600).map(
       ({ overflow }) => `${overflow?.statement} ${overflow?.tight.toSorted().join()}`,
     );
-    const wanted = oversizedNames.flatMap((name) => ['0', '1', '2', '1,2'].map((tight) => `${name} ${tight}`));
+    const wanted = [...oversizedNames, ...fillNames].flatMap((name) =>
+      ['0', '1', '2', '1,2'].map((tight) => `${name} ${tight}`),
+    );
     expect(new Set(drawn)).toEqual(new Set(wanted));
     expect(roundsOn(3, 'all', 30).flatMap(({ number, overflow }) => (overflow ? number : []))).toEqual([5, 15, 25]);
+  });
+
+  it('begin the mix full-disks with every fill, so that a short campaign has them', () => {
+    expect(roundsOn(3, 'full-disks', 3).map(({ overflow }) => overflow?.statement)).toEqual(fillNames);
   });
 
   it('break one server beside some of those statements, and kill no primary whose statement would leave files', () => {
