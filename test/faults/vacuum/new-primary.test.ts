@@ -4,7 +4,8 @@ import { FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
 import { switchOver } from '../newer-pages.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import { becomesTrue } from '../standby/own-cluster.js';
-import { kill, start } from '../verbs/containers.js';
+import { kill, start, stop } from '../verbs/containers.js';
+import { stopProcess } from '../verbs/processes.js';
 import { whole } from '../verify.js';
 import { countersOf, estimatedAll, logsSince, named, restartCleanly, runCounted, untouched } from './counters.js';
 
@@ -30,6 +31,24 @@ async function isTakenCareOf(primary: FaultServer, table: string): Promise<void>
   await becomesTrue(primary, `${hasStatistics} AND pg_relation_size('${table}') = 9 * 8192`, wide);
 }
 
+/**
+ * A primary keeps its statistics only if the others elect its successor after they have got its shutdown checkpoint. It is
+ * rewound otherwise, and a switchover ends it with an immediate shutdown.
+ */
+async function replaceAfterCleanShutdown(primary: FaultServer): Promise<void> {
+  const since = new Date();
+  const elections = cluster.others(primary).map((standby) => stopProcess(standby, 'consensus worker'));
+  await stopProcess(primary, 'role worker').inject();
+  await Promise.all(elections.map(async (held) => held.inject()));
+  await restartCleanly(primary);
+  await logsSince(primary, since, 'ready to accept read-only connections');
+  await stop(primary).inject();
+  await Promise.all(elections.map(async (held) => held.heal()));
+  await cluster.primary(wide);
+  await start(primary);
+  await whole(cluster, wide);
+}
+
 it('autovacuum comes to a table that was due when the primary was killed', async () => {
   const first = await cluster.primary();
   await run(first, load('due'), thinOut('due'));
@@ -43,11 +62,7 @@ it('a server that is the primary again goes by the tables, and not by what it co
   const first = await cluster.primary();
   await run(first, load('cleaned'), thinOut('cleaned'), load('dirtied'), 'VACUUM ANALYZE dirtied');
   await run(first, load('carried'), thinOut('carried'));
-  const stopped = new Date();
-  await restartCleanly(first);
-  await logsSince(first, stopped, 'pgraft: this server follows node');
-  await whole(cluster, wide);
-  // it has kept its statistics
+  await replaceAfterCleanShutdown(first);
   await becomesTrue(first, "pg_stat_get_tuples_deleted('cleaned'::regclass) = 18000");
   const second = await cluster.primary();
   await run(second, 'VACUUM ANALYZE cleaned', thinOut('dirtied'));
