@@ -38,7 +38,7 @@ beforeAll(async () => {
 });
 saveLogsOfFailed('runaway', () => cluster);
 afterEach(async () => {
-  for (const server of cluster.servers) await server.onVolume('rm -f filler filler2');
+  for (const server of cluster.servers) await server.onVolume('rm -f filler*');
 });
 afterAll(async () => {
   await load.end();
@@ -168,7 +168,7 @@ describe('R52: a statement that does not fit', () => {
   it('leaves dead rows after an INSERT, and DELETE, VACUUM, TRUNCATE and DROP still work', async () => {
     const [since, data] = [new Date(), await dataOn(primary)];
     await run(primary, `CREATE TABLE kept WITH (autovacuum_enabled = off) AS ${rows(1)}`);
-    for (const server of cluster.servers) await leave(server, reserve + 120);
+    for (const server of cluster.servers) await leave(server, reserve + 60);
     await expectEnded(run(primary, `INSERT INTO kept ${endless}`), cluster.servers);
     // the first look at a page after a checkpoint logs all of it
     await primary.query('CHECKPOINT', [], undefined, deadline);
@@ -212,9 +212,15 @@ describe('R52: standbys that the majority needs', () => {
         for (let n = 0; n < 100; n++) await primary.query(`INSERT INTO event ${rows(0.5)}`, [], application);
       };
       await expectEnded(inserts(), [one, other]);
-      for (const standby of [one, other]) await standby.onVolume('fallocate --length 12M filler2');
-      const { output } = await scripts.npm('status');
-      expect(output.replaceAll(/\s+/g, ' ')).toMatch(/writes fail with the error 53100, because the disk of \S+ is/);
+      // A restartpoint may still remove WAL from before the slots, so that room is taken away again.
+      const excess = `$(($(df --output=avail -m . | tail -1) - ${reserve / 2 - 8}))`;
+      const status = async () => {
+        for (const standby of [one, other])
+          await standby.onVolume(`[ ${excess} -le 0 ] || fallocate --length ${excess}M $(mktemp filler.XXXX)`);
+        return (await scripts.npm('status')).output.replaceAll(/\s+/g, ' ');
+      };
+      const saysSo = (text: string) => /writes fail with the error 53100, because the disk of \S+ is/.test(text);
+      await eventually('the status to say that writes fail', status, saysSo, deadline);
       await run(primary, 'DROP TABLE old_event, event');
       await expectWritesGoOn();
     } finally {
