@@ -92,7 +92,7 @@ async function makeRoom(): Promise<void> {
   await server.exec('rm', '-f', '/var/lib/postgresql/filler');
 }
 
-async function inSession(work: (client: pg.Client) => Promise<void>, login: pg.ClientConfig = application) {
+async function inSession(work: (client: pg.Client) => Promise<unknown>, login: pg.ClientConfig = application) {
   const client = new pg.Client({ ...server.endpoint, ...login });
   await client.connect();
   await work(client).finally(async () => client.end());
@@ -171,7 +171,7 @@ describe('below the floor', () => {
     await run('SELECT 1');
     expect(await logins()).toBe(before + 1);
     await admin('DROP FUNCTION welcome CASCADE');
-    const write = async (client: pg.Client) => void (await client.query('INSERT INTO event VALUES (4)'));
+    const write = async (client: pg.Client) => client.query('INSERT INTO event VALUES (4)');
     await inSession(write, { ...asSuperuser, options: sessionOptions });
     const claim = { ...application, options: '-c event_triggers=off' };
     await expect(inSession(write, claim)).rejects.toMatchObject({ code: '42501' });
@@ -254,7 +254,7 @@ describe('the last room', () => {
       'autovacuum',
       async () => {
         const since = new Date();
-        await inSession(async (client) => void (await client.query('ALTER TABLE cold RESET (autovacuum_enabled)')), {
+        await inSession(async (client) => client.query('ALTER TABLE cold RESET (autovacuum_enabled)'), {
           ...asSuperuser,
           options: sessionOptions,
         });
