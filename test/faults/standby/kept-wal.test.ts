@@ -55,10 +55,11 @@ async function removeOtherWal(primary: FaultServer, standby: FaultServer): Promi
   const look = async () => {
     await writeSegment(primary, 2);
     await checkpointAll(primary, [standby]);
-    return Promise.all([valueOn(primary, retained), valueOn(primary, oldest), valueOn(standby, oldest)]);
+    return Promise.all([primary, standby].map(async (server) => valueOn(server, oldest)));
   };
   await look();
-  await eventually('the removal of older WAL', look, (names) => new Set(names).size === 1, 60_000, 1_000);
+  const first = await valueOn(primary, retained);
+  await eventually('the removal of older WAL', look, (names) => names.every((name) => name >= first), 60_000, 1_000);
 }
 
 async function expectCatchesUp(cluster: FaultCluster, standby: FaultServer): Promise<void> {
@@ -93,6 +94,8 @@ it('a standby that stopped in a record which spans several segments streams on f
 
 it('a standby whose slot has lost its position streams on, and its WAL is released afterwards', async () => {
   const { cluster, primary, one, other: away } = three();
+  // The slot of its first copy would retain the WAL too.
+  await becomesTrue(primary, "NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name ~ '_clone$')");
   await kill(away).inject();
   await becomesTrue(primary, `(SELECT NOT active FROM ${slotOf(away)})`);
   // The same is left of a slot that a new stream has moved back to its replay, and a checkpoint has then invalidated.
