@@ -7,6 +7,7 @@ import { releasedImage } from '../../test/support/released-image.js';
 import { mustRun } from '../../test/support/shell.js';
 import { inTurns, type Benchmark, type Series, type Tools } from '../kit.js';
 import { tpsIn } from '../pooled-cluster.js';
+import { compareKills } from '../release-kills.js';
 import { comparePools } from '../release-pools.js';
 import { summarize } from '../statistics.js';
 
@@ -17,11 +18,15 @@ const clients = 8;
 const full = { scale: 10, seconds: 12 };
 const deadline = 600_000;
 
-const cases = { servers: compareServers, pool: async (tools: Tools) => comparePools(tools, last) };
+const cases = {
+  servers: compareServers,
+  kill: async (tools: Tools) => compareKills(tools, last),
+  pool: async (tools: Tools) => comparePools(tools, last),
+};
 
 export const release: Benchmark = {
   name: 'release',
-  about: `pgbench, ${clients} clients, on three servers of this checkout and three of ${last.version}, in turns; then through the pool of each`,
+  about: `pgbench, ${clients} clients, on three servers of this checkout and three of ${last.version}, in turns; then a kill of each primary, and pgbench through the pool of each`,
   runs: 5,
   heeds: ['size'],
   cases: Object.keys(cases),

@@ -24,9 +24,9 @@ export class PgraftSite implements Site {
     readonly label: string | undefined,
   ) {}
 
-  /** @param label where it is one of several */
-  static async form(label?: string): Promise<PgraftSite> {
-    const cluster = await FaultCluster.form(nodes);
+  /** @param label where it is one of several @param image @default - that of this checkout */
+  static async form(label?: string, image?: string): Promise<PgraftSite> {
+    const cluster = await FaultCluster.form(nodes, image === undefined ? {} : { image });
     try {
       await whole(cluster, deadline);
       const { endpoints } = cluster;
