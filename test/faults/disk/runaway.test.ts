@@ -55,6 +55,10 @@ async function leave(server: FaultServer, megabytes: number): Promise<void> {
     await becomesTrue(server, `pg_last_wal_replay_lsn() >= '${row?.lsn ?? ''}'`);
     await server.query('CHECKPOINT', [], undefined, deadline);
   }
+  await fill(server, megabytes);
+}
+
+async function fill(server: FaultServer, megabytes: number): Promise<void> {
   await server.onVolume(`fallocate --length $(($(df --output=avail -B1 . | tail -1) - ${megabytes} * 1048576)) filler`);
 }
 
@@ -267,9 +271,17 @@ describe('R52: a standby', () => {
 
   it('ends its own report when the majority needs its room', async () => {
     const since = new Date();
-    await leave(other, reserve - 30);
     await leave(one, reserve + 60);
-    await expectEnded(run(one, spill), [one]);
+    // Inside its reserve, a standby removes its spare WAL at the next checkpoint that it replays, and has room again.
+    await other.query('SELECT pg_wal_replay_pause()');
+    try {
+      await becomesTrue(other, "pg_get_wal_replay_pause_state() = 'paused'");
+      await other.query('CHECKPOINT', [], undefined, deadline);
+      await fill(other, reserve - 30);
+      await expectEnded(run(one, spill), [one]);
+    } finally {
+      await other.query('SELECT pg_wal_replay_resume()');
+    }
     await expectWritesGoOn();
     await expectNoFullDisk(since);
   });
