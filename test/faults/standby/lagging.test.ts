@@ -51,6 +51,9 @@ it('a slot that was invalidated while its WAL stayed retains WAL again once its 
   const receiver = await other.exec('pgrep', '--full', '^postgres: .*walreceiver');
   const worker = await primary.exec('pgrep', '--full', '^postgres: .*pgraft role');
   const archiver = await primary.exec('pgrep', '--full', '^postgres: .*archiver');
+  // PostgreSQL sends no segment whose number it has removed from any timeline, and two timelines have the first one.
+  await primary.query('SELECT pg_switch_wal()');
+  await checkpointAll(primary, [other]);
   await setOn(primary, 'max_slot_wal_keep_size', '8MB');
   await other.exec('kill', '-STOP', receiver);
   // WAL that waits for the archive outlasts the slot
