@@ -51,7 +51,8 @@ it('a slot that was invalidated while its WAL stayed retains WAL again once its 
   const receiver = await other.exec('pgrep', '--full', '^postgres: .*walreceiver');
   const worker = await primary.exec('pgrep', '--full', '^postgres: .*pgraft role');
   const archiver = await primary.exec('pgrep', '--full', '^postgres: .*archiver');
-  // PostgreSQL sends no segment whose number it has removed from any timeline, and two timelines have the first one.
+  // This timeline's first segment has the number of the former timeline's last. Once a checkpoint has removed the former's
+  // file, PostgreSQL sends no segment of that number. So the standby has to be past that segment before it is stopped.
   await primary.query('SELECT pg_switch_wal()');
   await checkpointAll(primary, [other]);
   await setOn(primary, 'max_slot_wal_keep_size', '8MB');
