@@ -236,10 +236,10 @@ describe('a deploy that moves the default, and deletes the line of ops', { timeo
     const left = await Promise.all(held.map(async (goesOn) => goesOn()));
     expect(left.filter(Boolean)).toEqual(servers.map((server) => `wide ${server}`));
     expect(await containerIds()).toBe(before);
-    expect((await waysFrom('office'))['ops']).toBe('');
+    const ofOps = async () => (await waysFrom('office'))['ops'];
+    expect((await ofOps())?.match(/role "ops" is not permitted to log in/g)).toHaveLength(servers.length);
     // it keeps its list, which holds once it has its login back
     await project.sqlAtPrimary('alter role ops login');
-    const ofOps = async () => (await waysFrom('office'))['ops'];
     await eventually('the login of ops', ofOps, (open) => open === direct, 60_000);
     expect(await whoGetsIn()).toEqual(afterwards);
     expect(reviewed).toContain('Careful');
@@ -261,8 +261,12 @@ describe('a deploy that moves the default, and deletes the line of ops', { timeo
 
   it('is undone for the default by deleting every line', async () => {
     project.configure({ ...context, allowFrom: undefined });
-    expect(await review()).toMatch(/Careful.*allowFrom is widened.* to anywhere/);
+    // the pools still have sessions of shop, whose line is deleted too
+    expect(await review()).toMatch(/Dangerous.*locks out role shop.*allowFrom is widened.* to anywhere/);
     await start();
-    expect(await waysFrom('near')).toEqual({ shop: everyWay, wide: direct, ops: '' });
+    await project.sqlAtPrimary('alter role shop login; alter role wide login');
+    const look = async () => waysFrom('near');
+    const open = await eventually('both logins', look, (seen) => !JSON.stringify(seen).includes('FATAL'), 60_000);
+    expect(open).toEqual({ shop: everyWay, wide: direct, ops: '' });
   });
 });
