@@ -9,7 +9,7 @@ import { FileTimes } from './test/tiers/file-times.js';
 import { FirstFailure } from './test/tiers/first-failure.js';
 import { SlowestFiles } from './test/tiers/slowest-files.js';
 import { Tally } from './test/tiers/tally.js';
-import { inside, matching } from './test/tiers/tiers.js';
+import { inside, matching } from './test/tiers/files.js';
 
 const seconds = 1000;
 const minutes = 60 * seconds;

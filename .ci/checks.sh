@@ -98,6 +98,12 @@ need_java() {
     need javac default-jdk-headless && need mvn maven
 }
 
+# need_for_suites [name...]: the programs of these suites, or of all
+need_for_suites() {
+    check 'programs of the test hosts' need_test_hosts
+    [[ $# -gt 0 && ! $* =~ consumers|company|dead-machines ]] || check 'Maven and a JDK' need_java
+}
+
 # owner_of_engine: what setup.mjs noted about the engine that it started, if it ever did
 owner_of_engine() {
     cat "$pidfile" 2>/dev/null || true

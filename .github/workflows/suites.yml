@@ -2,10 +2,18 @@ name: Release suites
 
 on:
   workflow_call:
+    inputs:
+      nightly:
+        description: Run at the full depth, with the repeats and the campaigns
+        type: boolean
+        default: false
   workflow_dispatch:
 
 permissions:
   contents: read
+
+env:
+  SCRIPT: ${{ inputs.nightly && '.ci/nightly' || '.ci/suites' }}
 
 jobs:
   list:
@@ -24,7 +32,7 @@ jobs:
         # named, it has pipefail
         shell: bash
         run: |
-          suites=$(.ci/suites --list | jq --raw-input --null-input --compact-output '[inputs]')
+          suites=$("$SCRIPT" --list | jq --raw-input --null-input --compact-output '[inputs]')
           echo "suites=$suites" >> "$GITHUB_OUTPUT"
 
   suite:
@@ -35,7 +43,7 @@ jobs:
         suite: ${{ fromJSON(needs.list.outputs.suites) }}
     name: ${{ matrix.suite }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: ${{ inputs.nightly && 360 || 120 }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -43,6 +51,6 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare
-      - run: sudo env "PATH=$PATH" .ci/suites "$SUITE"
+      - run: sudo env "PATH=$PATH" "$SCRIPT" "$SUITE"
         env:
           SUITE: ${{ matrix.suite }}

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { campaign } from './campaign/campaign.js';
 
-/** Its first rounds are short ones, and have what is expected below. The nightly parts draw new seeds. */
+/** Its first rounds are short ones, and have what is expected below. The nightly campaigns draw new seeds. */
 const seed = 9440;
 
 it('an aged cluster loses nothing in a short campaign with a power cut of all its servers', async () => {

@@ -1,8 +1,8 @@
 /**
- * Runs the tests of one tier, or of one nightly part.
+ * Runs the tests of one tier, or one row of suites/table.ts.
  *
- * usage: run.ts quick|acceptance|<part> [arguments of vitest]
- *        run.ts --parts
+ * usage: run.ts quick|acceptance|<row> [arguments of vitest]
+ *        run.ts --list
  */
 import { parseCLI } from 'vitest/node';
 import { main } from '../../scripts/lib/command.js';
@@ -10,24 +10,25 @@ import { UserError } from '../../scripts/lib/errors.js';
 import { depth } from '../support/depth.js';
 import { seed } from '../support/seed.js';
 import { runChild, variablesFor, vitestProgram } from './child.js';
-import { acceptanceFiles, filesOf, nightly, quickFiles } from './tiers.js';
+import { matching } from './files.js';
+import { nightly } from './suites/table.js';
+import { acceptanceFiles, quickFiles } from './tiers.js';
 
 const [name = '', ...args] = process.argv.slice(2);
 
 await main(async () => {
-  if (name === '--parts') {
-    console.log(Object.keys(nightly).join('\n'));
+  const names = nightly.map((row) => row.name);
+  if (name === '--list') {
+    console.log(names.join('\n'));
     return 0;
   }
   if (name === 'quick') return vitest(quickFiles());
   if (name === 'acceptance') return vitest(acceptanceFiles());
-  const part = Object.hasOwn(nightly, name) ? nightly[name] : undefined;
-  if (part === undefined) {
-    throw new UserError(`there is no part "${name}"; there are ${Object.keys(nightly).join(', ')}`);
-  }
-  Object.assign(process.env, variablesFor(part.version, process.env));
-  if (!('script' in part)) return vitest(filesOf(part));
-  return (await runChild('npm', ['run', ...part.script[depth].split(' '), '--seed', String(seed)], process.env)).status;
+  const row = nightly.find((candidate) => candidate.name === name);
+  if (row === undefined) throw new UserError(`there is no suite "${name}"; there are ${names.join(', ')}`);
+  Object.assign(process.env, variablesFor(row.version, process.env));
+  if ('tests' in row) return vitest(matching(row.tests));
+  return (await runChild('npm', ['run', ...row.script[depth].split(' '), '--seed', String(seed)], process.env)).status;
 });
 
 /** Files or projects that the arguments name are run instead, whatever their tier. */

@@ -5,6 +5,8 @@ import { playDamages } from './damaged-standby.js';
 import { raftDamages } from './raft-damages.js';
 import { volumeDamages } from './volume-damages.js';
 
+const sampled = [...sample('Raft files', raftDamages, 3), ...sample('volume files', volumeDamages, 3)];
+
 describe("a standby's spoilt file:", () => {
-  playDamages([...sample('Raft files', raftDamages, 3), ...sample('volume files', volumeDamages, 3)]);
+  playDamages([...raftDamages, ...volumeDamages].filter((damage) => damage.telling ?? sampled.includes(damage)));
 });

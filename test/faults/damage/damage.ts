@@ -27,7 +27,7 @@ export interface Damage {
   readonly handedOver?: true;
   /** What a query says that reads it. @default - every query works */
   readonly reads?: RegExp | undefined;
-  /** One of those that spoilt-files.test.ts plays. */
+  /** It is played at the small depth too, whatever the seed. */
   readonly telling?: true;
 }
 

@@ -1,5 +1,6 @@
 /** A selection in words. */
 import wrapAnsi from 'wrap-ansi';
+import { suites } from '../suites/table.js';
 import { always } from './table.js';
 import type { Reason, Selection } from './select.js';
 
@@ -7,7 +8,9 @@ const width = 120;
 /** Of one folder, more files are only counted. */
 const mostNamed = 12;
 
-export function explain({ reasons, checks, tests, left, suites, nightlyParts }: Selection): string {
+export function explain({ reasons, checks, tests, left, rows }: Selection): string {
+  const isSuite = (row: string) => suites.some(({ name }) => name === row);
+  const nightlyOnly = rows.filter((row) => !isSuite(row));
   const paths = new Map<string, string[]>();
   for (const reason of reasons) {
     const why = whyOf(reason).join('\n');
@@ -22,12 +25,10 @@ export function explain({ reasons, checks, tests, left, suites, nightlyParts }: 
     ...(left.length > 0
       ? [wrap(`Left to the whole .ci/run, though they run the changed program: ${named(left)}`)]
       : []),
-    ...(suites.length > 0
-      ? [wrap(`Suites that cover the change, and do not run now: .ci/suites ${suites.join(' ')}`)]
-      : []),
-    nightlyParts.length > 0
-      ? wrap(`Nightly parts that cover the change, and do not run now: .ci/nightly ${nightlyParts.join(' ')}`)
-      : 'No nightly part covers the change.',
+    rows.some(isSuite)
+      ? wrap(`Suites that cover the change, and do not run now: .ci/suites ${rows.filter(isSuite).join(' ')}`)
+      : 'No suite covers the change.',
+    ...(nightlyOnly.length > 0 ? [wrap(`Only the nightly run adds: .ci/nightly ${nightlyOnly.join(' ')}`)] : []),
   ].join('\n');
 }
 

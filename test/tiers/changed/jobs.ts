@@ -28,7 +28,7 @@ export function wholeGate(): Work {
   return { checks: staticChecks, tests: [...quickFiles(), ...acceptanceFiles()].sort() };
 }
 
-/** Leaves out the nightly tests that a change has chosen, because one of them may take longer than a job may. */
+/** Leaves out the tests of suites that a change has chosen, because one of them may take longer than a job may. */
 export function withinGate<Chosen extends Work>(chosen: Chosen): Chosen {
   const gate = new Set(wholeGate().tests);
   return { ...chosen, tests: chosen.tests.filter((file) => gate.has(file)) };

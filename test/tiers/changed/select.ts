@@ -1,8 +1,9 @@
-/** From changed paths to checks and tests. Test files are relative to test/, as in tiers.ts. */
+/** From changed paths to checks and tests. Test files are relative to test/, as in files.ts. */
 import { posix } from 'node:path';
 import manifest from '../../../package.json' with { type: 'json' };
-import { suites } from '../suites/table.js';
-import { acceptanceFiles, filesOf, matching, nightly, quickFiles, testFiles, type NightlyPart } from '../tiers.js';
+import { matching, testFiles } from '../files.js';
+import { nightly, type Row } from '../suites/table.js';
+import { acceptanceFiles, quickFiles } from '../tiers.js';
 import { always, rowOf, staticChecks, type StaticCheck } from './table.js';
 import { isModule, Users } from './users.js';
 
@@ -17,8 +18,8 @@ export interface Selection {
   readonly tests: readonly string[];
   /** Tests of `.ci/run` that the table leaves to the whole run. */
   readonly left: readonly string[];
-  readonly suites: readonly string[];
-  readonly nightlyParts: readonly string[];
+  /** The rows of suites/table.ts that cover the change. */
+  readonly rows: readonly string[];
 }
 
 export class Selector {
@@ -47,12 +48,7 @@ export class Selector {
       checks: staticChecks.filter((check) => checks.includes(check)),
       tests,
       left: this.#inGate(this.#usersOf(effects.flatMap(({ left }) => left))).filter((file) => !tests.includes(file)),
-      suites: suites.flatMap((suite) =>
-        matching(suite.tests).some((file) => reached.has(`test/${file}`)) ? suite.name : [],
-      ),
-      nightlyParts: Object.entries(nightly).flatMap(([name, part]) =>
-        entriesOf(part).some((entry) => reached.has(entry)) ? name : [],
-      ),
+      rows: nightly.flatMap((row) => (entriesOf(row).some((entry) => reached.has(entry)) ? row.name : [])),
     };
   }
 
@@ -106,9 +102,9 @@ export class Selector {
   }
 }
 
-/** The files with which a part begins: its tests, or the program of its npm script. */
-function entriesOf(part: NightlyPart): string[] {
-  if (!('script' in part)) return filesOf(part).map((file) => `test/${file}`);
+/** The files with which a row begins: its tests, or the program of its npm script. */
+function entriesOf(row: Row): string[] {
+  if ('tests' in row) return matching(row.tests).map((file) => `test/${file}`);
   const scripts: Readonly<Record<string, string>> = manifest.scripts;
-  return scripts[part.script.full.replace(/ .*/, '')]?.split(' ') ?? [];
+  return scripts[row.script.full.replace(/ .*/, '')]?.split(' ') ?? [];
 }

@@ -2,7 +2,7 @@
  * What a change of a path can break, beyond the tests that import or name the file (users.ts). The first row that
  * matches counts. A path without a row runs everything.
  */
-import { inside, matching } from '../tiers.js';
+import { inside, matching } from '../files.js';
 
 /** As .ci/run names them. */
 export const staticChecks = [
@@ -25,7 +25,7 @@ export interface Part {
   readonly checks: readonly StaticCheck[];
   /** Relative to test/: folders, or files without their ending. A module of support stands for the tests that use it. */
   readonly tests?: readonly string[];
-  /** Tests that run although they are nightly ones. */
+  /** Tests that run although they belong to a suite. */
   readonly own?: readonly string[];
   /** Tests that a change here can break too, though seldom alone. They are left to the whole run, and named. */
   readonly left?: readonly string[];

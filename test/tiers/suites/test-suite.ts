@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runChild, variablesFor, vitestProgram } from '../child.js';
-import { matching } from '../tiers.js';
+import { matching } from '../files.js';
 import { fileResultsVariable, readFileResults } from './file-results.js';
 import type { Ended } from './resume.js';
 import type { Suite } from './table.js';

@@ -9,7 +9,9 @@ import { jobs, jobsFor, wholeGate, withinGate } from '../../tiers/changed/jobs.j
 import { Selector } from '../../tiers/changed/select.js';
 import { always, matches, rowOf, staticChecks, table } from '../../tiers/changed/table.js';
 import { Users } from '../../tiers/changed/users.js';
-import { acceptanceFiles, matching, nightly, quickFiles } from '../../tiers/tiers.js';
+import { matching } from '../../tiers/files.js';
+import { nightly } from '../../tiers/suites/table.js';
+import { acceptanceFiles, quickFiles } from '../../tiers/tiers.js';
 
 const root = join(import.meta.dirname, '..', '..', '..');
 
@@ -46,14 +48,14 @@ describe('the table of paths', () => {
     expect(table.flatMap((row) => row.paths.filter((pattern) => !isUsed(pattern, row)))).toEqual([]);
   });
 
-  it('names only tests that exist, and reaches every nightly part without running everything', () => {
+  it('names only tests that exist, and reaches every suite and campaign without running everything', () => {
     const parts = table.filter((row) => 'checks' in row);
     const samples = parts.flatMap((row) => files.findLast((file) => rowOf(file) === row) ?? []);
     const tests = ['test/support/node-container.ts', 'test/unit/node/node-shell.ts', 'test/fuzz/targets.ts'];
     const narrow = [...samples, ...tests]
       .map((path) => select(path))
       .filter(({ reasons }) => reasons.every((reason) => !('everything' in reason)));
-    expect(new Set(narrow.flatMap(({ nightlyParts }) => nightlyParts))).toEqual(new Set(Object.keys(nightly)));
+    expect(new Set(narrow.flatMap(({ rows }) => rows))).toEqual(new Set(nightly.map(({ name }) => name)));
   });
 
   it.each([
@@ -83,7 +85,7 @@ describe('the selection', () => {
       expect(select(path)).toMatchObject({
         checks: staticChecks,
         tests: [...quickFiles(), ...acceptanceFiles()].sort(),
-        nightlyParts: Object.keys(nightly),
+        rows: nightly.map(({ name }) => name),
       });
     },
   );
@@ -93,10 +95,10 @@ describe('the selection', () => {
     expect(select('docs/internals/failover.md')).toMatchObject({ checks: ['format'], tests });
   });
 
-  it('has the test that types a page, or names its nightly part', () => {
+  it('has the test that types a page, or names its suite', () => {
     expect(select('docs/reference/sql.md').tests).toContain('extension/server/sql-manual.test.ts');
     expect(select('docs/guide/production.md').tests).toContain('hosts/lifecycle.test.ts');
-    expect(select('docs/guide/move-in.md')).toMatchObject({ nightlyParts: ['move-in', 'lived-in'] });
+    expect(select('docs/guide/move-in.md')).toMatchObject({ rows: ['backups', 'lived-in', 'restores'] });
   });
 
   it('names the suites that cover a change', () => {
@@ -107,9 +109,9 @@ describe('the selection', () => {
 
   it('has the importers and the clusters of a feature, and says what it leaves', () => {
     const selection = select('scripts/status/health.ts');
-    expect(selection.tests).toEqual(expect.arrayContaining(matching(['faults/apart', 'cluster/start', 'stack'])));
+    expect(selection.tests).toEqual(expect.arrayContaining(matching(['faults/apart', 'cluster/start', 'stack/plan'])));
     expect(selection.tests).not.toContain('unit/node/rejoin.test.ts');
-    expect(explain(selection)).toMatch(/Left to the whole \.ci\/run[^]*cluster\/upgrade\b/);
+    expect(explain(selection)).toMatch(/Left to the whole \.ci\/run[^]*cluster\/tarball\b/);
   });
 
   it.each([

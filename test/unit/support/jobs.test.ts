@@ -62,7 +62,7 @@ describe('the jobs', () => {
     expect(shareOf(job, work)).toEqual(work);
   });
 
-  it('run no nightly test, even if it has changed', () => {
+  it('run no test of a suite, even if it has changed', () => {
     const chosen = { checks: [], tests: ['cluster/start.test.ts', 'cluster/tls.test.ts'] };
     expect(withinGate(chosen).tests).toEqual(['cluster/start.test.ts']);
   });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { mustRun } from '../../support/shell.js';
 import type { runChild } from '../../tiers/child.js';
+import { matching } from '../../tiers/files.js';
 import { Checkout } from '../../tiers/suites/checkout.js';
 import { fileResultsVariable, readFileResults } from '../../tiers/suites/file-results.js';
 import { Results, type FileResult } from '../../tiers/suites/results.js';
@@ -12,7 +13,6 @@ import { resume, type Ended } from '../../tiers/suites/resume.js';
 import { tableOf, tallyOf } from '../../tiers/suites/summary.js';
 import type { Suite } from '../../tiers/suites/table.js';
 import { testSuite } from '../../tiers/suites/test-suite.js';
-import { matching } from '../../tiers/tiers.js';
 import { ours, runVitest } from './child-vitest.js';
 
 function temporary(): string {
