@@ -2,56 +2,123 @@
 import { randomUUID } from 'node:crypto';
 import { accessSync, constants, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { InterruptedError, orUndefined, UserError } from '../lib/errors.js';
 import { withFollowedFile } from '../lib/followed-file.js';
 import { hookErrorsVariable, takeHookErrors } from '../lib/hook-errors.mjs';
-import { runToCompletion, type Ended } from '../lib/interruption.js';
+import { runToCompletion } from '../lib/interruption.js';
 import { hasColours, openProgress } from '../lib/progress.js';
 import { terminalLines } from '../lib/terminal-text.js';
 import type { DeployLog } from './deploy-log.js';
 import type { AppPlan } from './plan-app.js';
-import { shownOfApply } from './quiet-lines.js';
+import { beginsErrors, hookErrorFilter, shownOfApply, withoutCauses } from './quiet-lines.js';
 
 type SavedPlan = Pick<AppPlan, 'terraform' | 'env' | 'file' | 'own'> & {
   readonly stack: Pick<AppPlan['stack'], 'name' | 'directory'>;
 };
 
+/** Shows what Terraform prints while it applies a plan. */
+interface Display {
+  readonly hasColours: boolean;
+  readonly show: (lines: readonly string[]) => void;
+  /** Shows that the user has interrupted. */
+  readonly notify: (line: string) => void;
+  /** @param causes the errors of the hooks, or undefined unless Terraform has failed by itself */
+  readonly end: (causes?: readonly string[]) => void;
+}
+
 /**
  * Terraform refuses the plan if the state has changed since. It gets no input and no terminal, so it asks no question
- * that could be hidden.
+ * that could be hidden. It writes to a file, because Ctrl-C also ends the reader of a pipe, as in `deploy | tee log`.
  *
- * @param log takes the routine lines. Without it, Terraform writes directly to the output of this process.
+ * @param log takes the routine lines. Without it, all of Terraform's output is shown.
  * @throws UserError when Terraform fails; InterruptedError
  */
 export async function applyPlan(plan: SavedPlan, log?: DeployLog): Promise<void> {
-  const { status, interruptedBy, causes, lacksError } = await (log ? applyQuietly(plan, log) : applyVerbosely(plan));
+  const { status, interruptedBy, causes, hasError } = await apply(plan, log ? quietly(plan, log) : verbosely(plan));
   if (log) console.log(`\n${log.whereabouts()}`);
   if (status === 0) return;
   if (interruptedBy !== undefined)
     throw new InterruptedError(interruptedBy, 'interrupted: what was made so far stays; the next deploy resumes');
-  const advice = lacksError
-    ? 'it has shown no error. Its output may have been lost, as on a full disk, and its state may not have been saved. ' +
-      `Before you deploy again, check the free space, and look for errored.tfstate in ${plan.stack.directory}`
-    : 'see the error above';
+  const advice = hasError
+    ? 'see the error above'
+    : 'it has shown no error. Its output may have been lost, as on a full disk, and its state may not have been saved. ' +
+      `Before you deploy again, check the free space, and look for errored.tfstate in ${plan.stack.directory}`;
   const failure = `${plan.terraform} apply of stack ${plan.stack.name} failed; ${advice}`;
   throw new UserError([...causes, failure].join('\n'));
 }
 
-interface Applied extends Ended {
-  /** The errors of the hooks. Terraform buries them in its own errors, or suppresses them beside a sensitive value. */
-  readonly causes: readonly string[];
-  /** Terraform's output was read, and had no error. */
-  readonly lacksError: boolean;
+async function apply({ terraform, stack, env, file }: SavedPlan, display: Display) {
+  // the plan's directory is private, and is removed afterwards
+  const directory = dirname(file);
+  // Terraform buries the errors of hooks in its own errors, or suppresses them beside a sensitive value
+  const errors = join(directory, 'hook-errors');
+  const args = ['apply', '-input=false', ...(display.hasColours ? [] : ['-no-color']), file];
+  const command = { program: terraform, args, cwd: stack.directory, env: { ...env, [hookErrorsVariable]: errors } };
+  const seen = { hasError: false };
+  const show = (lines: readonly string[]) => {
+    seen.hasError ||= lines.map(stripVTControlCharacters).some(beginsErrors);
+    display.show(lines);
+  };
+  let failure: string[] | undefined;
+  try {
+    const ended = await withFollowedFile(outputPath(directory), show, async (output) =>
+      runToCompletion({ ...command, terraform, output }, display.notify),
+    );
+    const causes = takeHookErrors(errors);
+    if (ended.status !== 0 && ended.interruptedBy === undefined) failure = causes;
+    return { ...ended, ...seen, causes };
+  } finally {
+    display.end(failure);
+  }
 }
 
-function commandFor({ terraform, stack, env, file }: SavedPlan, colours: boolean) {
-  const args = ['apply', '-input=false', ...(colours ? [] : ['-no-color']), file];
-  return { program: terraform, args, cwd: stack.directory, env, terraform };
+function verbosely({ env }: SavedPlan): Display {
+  let print = console.log;
+  return {
+    hasColours: hasColours(process.stdout.isTTY, env),
+    show(lines) {
+      for (const line of lines) {
+        if (beginsErrors(stripVTControlCharacters(line))) print = console.error;
+        print(line);
+      }
+    },
+    notify: console.error,
+    end: () => undefined,
+  };
 }
 
-async function applyVerbosely(plan: SavedPlan): Promise<Applied> {
-  const command = commandFor(plan, hasColours(process.stdout.isTTY, plan.env));
-  return { ...(await runToCompletion(command, console.error)), causes: [], lacksError: false };
+/** Holds all errors back until the end, so that each is shown once, although every hook of a deploy may have it. */
+function quietly({ own }: SavedPlan, log: DeployLog): Display {
+  const progress = openProgress(process.stdout, process.stderr);
+  const isHookError = hookErrorFilter(own);
+  const [hidden, errors]: [string[], string[]] = [[], []];
+  const showLine = (text: string) => {
+    // Terraform prints its errors last
+    if (errors.length > 0 || beginsErrors(text)) errors.push(text);
+    else if (!isHookError(text)) {
+      const { line, detail } = shownOfApply(text, own);
+      if (line === undefined) hidden.push(text);
+      else progress.print(line);
+      if (detail !== undefined) progress.detail(detail);
+    }
+  };
+  progress.working('Terraform applies the plan');
+  return {
+    hasColours: false,
+    show(lines) {
+      log.add(lines);
+      lines.map(terminalLines).forEach(showLine);
+    },
+    notify: progress.print,
+    end(causes) {
+      progress.end();
+      const others = withoutCauses(errors, causes ?? []);
+      if (causes !== undefined && hidden.length > 0 && (causes.length === 0 || others.length > 0))
+        progress.print(['The deploy has failed. These lines of Terraform were hidden:', ...hidden, ''].join('\n'));
+      others.forEach(progress.print);
+    },
+  };
 }
 
 // eslint-disable-next-line image/words -- it is a path of the operator's computer, and not of an image
@@ -67,49 +134,4 @@ function outputPath(fallback: string): string {
     return bavail * bsize;
   });
   return join((room ?? 0) >= roomForOutput ? sharedMemory : fallback, `pgraft-output-${randomUUID()}`);
-}
-
-async function applyQuietly(plan: SavedPlan, log: DeployLog): Promise<Applied> {
-  const progress = openProgress(process.stdout, process.stderr);
-  const hidden: string[] = [];
-  let isInterrupted = false;
-  let lacksError = true;
-  const showHidden = () => {
-    if (isInterrupted || hidden.length === 0) return;
-    progress.print(
-      ['The deploy has failed. These lines of Terraform were hidden:', ...hidden.splice(0), ''].join('\n'),
-    );
-  };
-  const show = (lines: readonly string[]) => {
-    log.add(lines);
-    for (const text of lines.map(terminalLines)) {
-      // Terraform prints its errors last, and they should stay last
-      if (text.startsWith('Error: ')) {
-        showHidden();
-        lacksError = false;
-      }
-      const { line, detail } = shownOfApply(text, plan.own);
-      if (line === undefined) hidden.push(text);
-      else progress.print(line);
-      if (detail !== undefined) progress.detail(detail);
-    }
-  };
-  const notify = (line: string) => {
-    isInterrupted = true;
-    progress.print(line);
-  };
-  // the plan's directory is private, and is removed afterwards
-  const directory = dirname(plan.file);
-  const errors = join(directory, 'hook-errors');
-  const command = commandFor({ ...plan, env: { ...plan.env, [hookErrorsVariable]: errors } }, false);
-  progress.working('Terraform applies the plan');
-  try {
-    const ended = await withFollowedFile(outputPath(directory), show, async (output) =>
-      runToCompletion({ ...command, output }, notify),
-    );
-    if (ended.status !== 0) showHidden();
-    return { ...ended, causes: takeHookErrors(errors), lacksError };
-  } finally {
-    progress.end();
-  }
 }

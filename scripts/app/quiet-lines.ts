@@ -75,3 +75,28 @@ export function shownOfApply(line: string, own: ClusterResources): Shown {
   // lineReport() indents the progress of a running step
   return /^ {2}\S/.test(said) ? { detail: named(said.trim()) } : { line: named(said) };
 }
+
+/** Whether a line without colours begins one of the errors with which Terraform ends. */
+export function beginsErrors(line: string): boolean {
+  return /^(?:│ )?Error: /.test(line);
+}
+
+/** Call the result for each line in turn. A hook ends with its error, so all its further lines are a part of that error. */
+export function hookErrorFilter(own: ClusterResources): (line: string) => boolean {
+  const failed = new Set<string>();
+  return (line) => {
+    const [, address = '', said = ''] = /^([^\s:]+) \(local-exec\): (.*)$/.exec(line) ?? [];
+    if (own.has(address) && said.startsWith('error: ')) failed.add(address);
+    return failed.has(address);
+  };
+}
+
+/** Terraform's errors, without those that only quote a hook's error among `causes`. Terraform wraps what it quotes. */
+export function withoutCauses(errors: readonly string[], causes: readonly string[]): string[] {
+  const unwrapped = (text: string) => text.replaceAll(/\s/g, '');
+  const isQuotation = (error: string) =>
+    error.startsWith('Error: local-exec provisioner error') &&
+    causes.some((cause) => unwrapped(error).includes(unwrapped(`error: ${cause}`)));
+  const separate = errors.join('\n').split(/\n(?=(?:Error|Warning): )/);
+  return separate.filter((error) => error !== '' && !isQuotation(error));
+}

@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { relative } from 'node:path';
 import { reportsLoss } from '../../cluster/marker.js';
 import { withCancellation } from '../lib/cancellation.js';
+import { outliveOutput } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { $, outcomeOf, type Ended } from '../lib/shell.js';
@@ -45,6 +46,7 @@ export async function runTerraform(args: readonly string[], call: TerraformCall)
 async function stoppingGracefully(
   start: () => Promise<Ended> & { readonly child: ChildProcess | undefined },
 ): Promise<Ended> {
+  outliveOutput();
   return withCancellation(async ({ end, insist }) => {
     const running = start();
     for (const request of [end, insist]) request.addEventListener('abort', () => running.child?.kill('SIGINT'));

@@ -23,6 +23,16 @@ export async function main(work: () => Promise<number | undefined> | number | un
   }
 }
 
+const ignore = () => undefined;
+
+/**
+ * Lets this process go on when its output can no longer be written, as after `| head` or when its terminal is closed.
+ * Otherwise it would end in the middle of a change, and a Terraform below it would die of its broken pipe.
+ */
+export function outliveOutput(): void {
+  for (const stream of [process.stdout, process.stderr]) stream.off('error', ignore).on('error', ignore);
+}
+
 /** Prints a message for an error that the user can fix, or a stack trace for a bug. */
 export function explain(error: unknown): void {
   if (error instanceof SettingsError) {

@@ -8,14 +8,12 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { stopSignals, type SignalSource } from './cancellation.js';
-import { waitForExit } from './command.js';
+import { outliveOutput, waitForExit } from './command.js';
 import { endReading } from './one-reading.js';
 import { terraformBelow } from './processes.mjs';
 
 /** Milliseconds between scans for a new terraform process: the program starts several in sequence. */
 const scanEvery = 200;
-
-const ignore = () => undefined;
 
 export interface Ended {
   readonly status: number;
@@ -30,8 +28,11 @@ export interface Command {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Name of the Terraform program that it runs, or is. */
   readonly terraform: string;
-  /** Called for each line of output, or the file descriptor to write it to. @default - it goes to this terminal */
-  readonly output?: ((line: string) => void) | number | undefined;
+  /**
+   * Called for each line of output, or the descriptor of a file to write it to. It never gets the output of this
+   * process, which may be a pipe whose reader ends at Ctrl-C.
+   */
+  readonly output: ((line: string) => void) | number;
 }
 
 /**
@@ -47,10 +48,8 @@ export async function runToCompletion(
   let interruptedBy: NodeJS.Signals | undefined;
   let timer: NodeJS.Timeout | undefined;
   const asked = new Set<number>();
-  // A write to a terminal that was closed fails. If that ended this process, Terraform would die of its broken pipe.
-  // The listener stays, because such an error arrives later than its write.
-  for (const stream of [process.stdout, process.stderr]) stream.off('error', ignore).on('error', ignore);
-  const target = typeof output === 'function' ? 'pipe' : (output ?? 'inherit');
+  outliveOutput();
+  const target = typeof output === 'function' ? 'pipe' : output;
   const child = spawn(program, [...args], {
     cwd,
     env: { ...env },

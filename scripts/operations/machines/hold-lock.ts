@@ -1,4 +1,5 @@
 /** Keeps the lock of take-lock.ts for as long as an operation runs. */
+import { commandName } from '../../../base/commands.mjs';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { openDocker } from '../../access/docker.js';
 import { onlyEngines, type Engines } from '../../access/engines.js';
@@ -53,6 +54,14 @@ export async function holdCluster(...holding: Parameters<typeof holdLock>): Prom
     await lock.release();
   };
   return { ...lock, release };
+}
+
+/** Why `what` stops when its lock is lost. */
+export function lostLockText(prefix: string, what: string): string {
+  return (
+    `the lock on the machines of cluster ${prefix} is lost, so "${what}" stops: without the lock, ` +
+    `someone else could change the cluster at the same time. See ${commandName('status')}, then run this again`
+  );
 }
 
 /** Whether the engine answers, nobody has the lock, and yet it cannot be taken. */

@@ -3,7 +3,8 @@ import { closeSync, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isAlive } from '../../../base/lock.mjs';
 import { enginesFor } from '../../access/engines.js';
-import { holdCluster } from './hold-lock.js';
+import { printError } from '../../lib/hook-errors.mjs';
+import { holdCluster, lostLockText } from './hold-lock.js';
 import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
 
 /** Milliseconds. */
@@ -27,8 +28,13 @@ const lock = await holdCluster(prefix, enginesFor(prefix, machines), holder, war
 });
 if (lock !== undefined) {
   answer(`${warnings}${keeperIsReady}`);
-  // one SIGINT lets Terraform finish what it has begun and write its state
-  void lock.lost.then(() => isAlive(holder.owner) && process.kill(holder.owner.pid, 'SIGINT'));
+  void lock.lost.then(() => {
+    if (!isAlive(holder.owner)) return;
+    // the keeper has no output, but the command that runs Terraform shows this among the errors of the hooks
+    printError(lostLockText(prefix, holder.what));
+    // one SIGINT lets Terraform finish what it has begun and write its state
+    process.kill(holder.owner.pid, 'SIGINT');
+  });
   while (isAlive(holder.owner)) await sleep(pollInterval);
   await lock.release();
 }

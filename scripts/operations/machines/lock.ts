@@ -2,18 +2,18 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { commandName } from '../../../base/commands.mjs';
 import { ownerOf } from '../../../base/lock.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { Docker } from '../../access/docker.js';
 import { openEngines, type Engines } from '../../access/engines.js';
+import { outliveOutput } from '../../lib/command.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory } from '../../lib/paths.js';
 import { isTearingDown, terraformOfRun } from '../../lib/processes.mjs';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { withStepLock } from '../../lib/step-lock.js';
 import { afresh, endReading } from '../../lib/one-reading.js';
-import { holdCluster, isLockUnusable } from './hold-lock.js';
+import { holdCluster, isLockUnusable, lostLockText } from './hold-lock.js';
 import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
 import { holderHere } from './lock-container.js';
 import { hasFreeParts, type Lock } from './take-lock.js';
@@ -41,14 +41,12 @@ export async function withMachines<T>(
 
 /** Like withMachines(), for a caller that releases the lock itself. */
 export async function lockMachines(prefix: string, what: string, docker: Engines = openEngines()): Promise<Lock> {
+  outliveOutput();
   const lock = await afresh(async () =>
     holdCluster(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error),
   );
   void lock.lost.then(() => {
-    console.error(
-      `error: the lock on the machines of cluster ${prefix} is lost, so "${what}" stops: without the lock, ` +
-        `someone else could change the cluster at the same time. See ${commandName('status')}, then run this again`,
-    );
+    console.error(`error: ${lostLockText(prefix, what)}`);
     process.kill(process.pid, 'SIGTERM');
   });
   return lock;

@@ -31,7 +31,7 @@ describe('runToCompletion', () => {
   async function run(script: string) {
     writeFileSync(file('cdktf.sh'), script);
     const command = { program: 'bash', args: ['cdktf.sh'], cwd: directory, env: process.env, terraform: 'terraform' };
-    return runToCompletion(command, (line) => told.push(line), source);
+    return runToCompletion({ ...command, output: () => undefined }, (line) => told.push(line), source);
   }
 
   /** A fake terraform: after the first signal it keeps working until the file `go` exists. */
@@ -99,7 +99,7 @@ describe('runToCompletion', () => {
   });
 
   it('fails when the program is not there', async () => {
-    const command = { program: file('nothing'), args: [], cwd: directory, env: {}, terraform: 'terraform' };
+    const command = { program: file('nothing'), args: [], cwd: directory, env: {}, terraform: 'terraform', output: 1 };
     await expect(runToCompletion(command, () => undefined, source)).rejects.toThrow('ENOENT');
     expect(source.eventNames()).toEqual([]);
   });
