@@ -54,6 +54,7 @@ function commandOf(program: 'node' | Companion, words: readonly string[]): Comma
 }
 
 export const ofNode = (...words: NodeCommand) => commandOf('node', words);
+export const ofTemporaryNode = (...words: TemporaryCommand) => commandOf('node', words);
 export const ofPooler = (...words: PoolerCommand) => commandOf('pooler', words);
 export const ofExporter = (word: 'poolers') => commandOf('exporter', [word]);
 export const ofCompanion = (companion: Companion, word: 'state' | 'configure' | 'tls') => commandOf(companion, [word]);

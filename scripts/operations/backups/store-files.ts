@@ -74,6 +74,12 @@ interface StoreRun {
   readonly deadline: number;
 }
 
+/** A temporary container that asks the store ends by itself, because one that is left keeps a destroy from removing the network. */
+export function withinLimit(command: readonly string[], limit: number) {
+  const limited = `timeout "$0" "$@" || { ended=$?; [ $ended != 124 ] || echo "pgraft-node: the backup store has not answered within $0 s" >&2; exit $ended; }`;
+  return { entrypoint: 'sh', command: ['-c', limited, String(limit / 1000), ...command] };
+}
+
 /** Runs one of storeScripts in a temporary container. @returns its output @throws UserError */
 export async function runAtStore(
   { s3 }: Store,
@@ -81,9 +87,7 @@ export async function runAtStore(
   { image, deadline: limit, ...reach }: StoreRun,
 ): Promise<string> {
   const { engine, ...way } = await wayToStore({ name: '', encryption: '', s3 }, reach);
-  // The container ends by itself, because one that is left would keep a destroy from removing the network.
-  const limited = `timeout "$0" "$@" || { ended=$?; [ $ended != 124 ] || echo "pgraft-node: the backup store has not answered within $0 s" >&2; exit $ended; }`;
-  const container = { ...way, image, entrypoint: 'sh', command: ['-c', limited, String(limit / 1000), ...command] };
+  const container = { ...way, image, ...withinLimit(command, limit) };
   const options = { input: storeLines({ s3 }).join('\n'), deadline: limit + containerStart };
   const { ok, stdout, cause } = answerOf(await engine.runContainer(container, options));
   if (ok) return stdout;

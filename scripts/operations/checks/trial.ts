@@ -2,23 +2,31 @@
  * Tries an image and its settings before any server gets them. PostgreSQL may accept a setting at a reload and refuse
  * it at the next start or login, which would break one server after the other.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume, volumeName } from '../../../cluster/topology.js';
 import { archiveFor, currentArchive, keepsItsBucket, sameLocation, type Archive } from '../../state/archives.js';
 import type { Docker } from '../../access/docker.js';
-import { askArchives } from '../backups/archive-record.js';
+import type { Engine } from '../../access/engine.js';
+import { declarationRecord } from '../../access/declaration-record.js';
+import { ifMajority, readServerRecords } from '../../access/server-records.js';
+import { askArchives, findArchiveOfServers } from '../backups/archive-record.js';
+import { withinLimit } from '../backups/store-files.js';
 import { archiveLines, backupLines, findArchive, wayToStore } from '../backups/backup-settings.js';
 import { merged, type Findings } from '../../preflight/findings.js';
 import { offerSettings } from '../shared/node-commands.js';
 import { activeEngines, firstServerId } from '../../access/engines.js';
 import { volumeDirectory } from '../../access/image/paths.js';
-import { runIn } from '../../access/image/client.js';
+import { ofTemporaryNode, runIn } from '../../access/image/client.js';
 import { postgresCommands } from '../../access/ask-server.js';
+import { endsOf } from '../machines/try-ports.js';
 import { tryOnce } from '../shared/try-once.js';
 import type { Tools } from '../shared/tools.js';
 
 const loginDeadline = 10_000;
 const volumeDeadline = 60_000;
+/** Milliseconds for one trial of a store. A deploy waits less for what can only be a warning. */
+const storeLimits = { inUse: 30_000, new: 240_000 };
 
 /** Starts PostgreSQL in a container of its own, and changes nothing. @throws UserError when Docker does not answer */
 export async function trySettings(cluster: HookCluster, { docker }: Omit<Tools, 'report'>): Promise<Findings> {
@@ -41,6 +49,9 @@ export async function trySettings(cluster: HookCluster, { docker }: Omit<Tools, 
 /**
  * Writes a file to the backup repository and reads it back. A bucket also gets the requests of a recovery from nothing.
  *
+ * A store that is down stops only the deploy that chooses that store or its keys. Any other deploy may be urgent, and
+ * makes the outage no worse.
+ *
  * @param followed has the S3 keys of a standby cluster
  * @throws UserError when Docker does not answer
  */
@@ -57,24 +68,59 @@ export async function tryStore(cluster: HookCluster, { docker, report }: Tools, 
   // in a volume, the archive's own path would leave an empty directory
   const lines = backup.s3 === undefined ? [`repo1-path=${backupsDirectory}`] : backupLines(archive, backup);
   const { network, volumes } = await wayToStore(archive, { prefix, docker, access: 'rw' });
-  // any machine may get the primary; one after the other, because they write the same file
-  const tryEverywhere = async (command: 'try-backups' | 'try-recovery', input: readonly string[]) => {
-    const container = { network, volumes, image: server.image, command: [command] as const };
-    for (const engine of activeEngines(docker).engines) {
-      const failure = await tryOnce(container, input.join('\n'), engine);
-      if (failure !== undefined) return failure;
-    }
-    return undefined;
+  const isKept = await keepsStore(cluster, docker, followed);
+  const limit = isKept ? storeLimits.inUse : storeLimits.new;
+  const tryOn = async (engine: Engine, command: 'try-backups' | 'try-recovery', input: readonly string[]) => {
+    const container = { network, volumes, image: server.image, ...withinLimit(ofTemporaryNode(command).words, limit) };
+    return tryOnce(container, input.join('\n'), engine);
   };
-  const failure = await tryEverywhere('try-backups', lines);
-  if (failure !== undefined || backup.s3 === undefined) return failure ?? merged();
-  const ofRecovery = await tryEverywhere('try-recovery', archiveLines(archive));
+  // any machine may get the primary
+  const { engines } = activeEngines(docker);
+  const failures = await Promise.all(engines.map(async (engine) => tryOn(engine, 'try-backups', lines)));
+  const failure = failures.find((one) => one !== undefined);
+  if (failure !== undefined) {
+    if (!isKept) return failure;
+    const ofNewMachine = await failureOfNewMachine(cluster, docker, failures);
+    if (ofNewMachine !== undefined) return ofNewMachine;
+    report.note(
+      `warning: the deploy goes on, because it changes neither the backup store nor its keys, but it could not confirm that backups work: ${[...failure.refusals, ...failure.unanswered].join('; ')}`,
+    );
+    return merged();
+  }
+  if (backup.s3 === undefined) return merged();
+  let ofRecovery: Findings | undefined;
+  // one after the other, because they write the same file
+  for (const engine of engines) ofRecovery ??= await tryOn(engine, 'try-recovery', archiveLines(archive));
   if (ofRecovery === undefined) return merged();
-  // Only the deploy that chooses the bucket is refused. Any other may be urgent, and makes a missing right no worse.
+  // new keys for the same bucket may be urgent too, and backups work with them
   const isInUse = followed !== undefined || sameLocation(currentArchive(prefix)?.s3, backup.s3);
   if (!isInUse && !(await hasRestoredData(cluster, docker))) return ofRecovery;
   for (const problem of [...ofRecovery.refusals, ...ofRecovery.unanswered]) report.note(`warning: ${problem}`);
   return merged();
+}
+
+/** Whether the servers have the declared store and its keys. backups.json proves nothing, because it outlives its cluster. */
+async function keepsStore({ prefix, backup }: HookCluster, docker: Docker, followed?: Archive): Promise<boolean> {
+  // a standby cluster writes no backups yet, and tries new keys when it sends them
+  if (followed !== undefined) {
+    const deployed = (await ifMajority(readServerRecords(prefix, docker)))?.get(declarationRecord)?.cluster.backup;
+    return deployed !== undefined && isDeepStrictEqual(deployed.s3, backup?.s3);
+  }
+  const inUse = await ifMajority(findArchiveOfServers({ prefix, docker }));
+  if (inUse === undefined) return false;
+  return backup?.s3 === undefined ? inUse.s3 === undefined : keepsItsBucket(inUse, backup.s3);
+}
+
+/** If another machine can write to the store, the store is not down, and a new machine that cannot is unfit. */
+async function failureOfNewMachine(
+  cluster: HookCluster,
+  docker: Docker,
+  failures: readonly (Findings | undefined)[],
+): Promise<Findings | undefined> {
+  if (!failures.includes(undefined)) return undefined;
+  const ends = endsOf(cluster, await docker.objects(cluster.prefix), docker);
+  const isNew = (engine?: Engine) => ends.some((end) => end.isNew && end.engine === engine);
+  return failures.find((failure, index) => failure !== undefined && isNew(activeEngines(docker).engines[index]));
 }
 
 /** `restore --as` puts the data of a copy into a volume before it deploys that copy. */

@@ -1,11 +1,15 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import type { HookCluster } from '../../../../../cluster/hook-input.js';
 import { openEngines } from '../../../../../scripts/access/engines.js';
 import { tryStore } from '../../../../../scripts/operations/checks/trial.js';
 import { openArchive, type Archive } from '../../../../../scripts/state/archives.js';
 import { fakeDocker, fakeEngine, ok, silentReport } from '../../fakes.js';
 import { declared, newHome } from '../tls/world.js';
 
+const servers = vi.hoisted(() => ({ archive: undefined as Archive | undefined }));
+
 vi.mock('../../../../../scripts/operations/backups/archive-record.js', () => ({
+  findArchiveOfServers: async () => Promise.resolve(servers.archive),
   pullArchives: async () => Promise.resolve({ silent: [] }),
 }));
 
@@ -15,6 +19,7 @@ const cluster = declared({ backup });
 
 beforeEach(() => {
   newHome();
+  servers.archive = undefined;
   for (const name of ['PGRAFT_S3_KEY', 'PGRAFT_S3_SECRET']) vi.stubEnv(name, 'k');
 });
 
@@ -23,18 +28,19 @@ interface Given {
   readonly failing?: string;
   readonly isRestored?: boolean;
   readonly followed?: Archive;
+  readonly declaring?: HookCluster;
 }
 
-async function tried({ failing = 'try-recovery', isRestored = false, followed }: Given = {}) {
+async function tried({ failing = 'try-recovery', isRestored = false, followed, declaring = cluster }: Given = {}) {
   const notes: string[] = [];
   const engine = fakeEngine((args) => {
     if (args.includes(failing)) return { exitCode: 1, stderr: 'pgraft-node: refused' };
     if (args.join(' ').includes('main.restored')) return { exitCode: isRestored ? 0 : 1 };
-    return { stdout: 'pgraft-primary-data' };
+    return { stdout: 'pgraft-primary-data\npgraft-backups' };
   });
   const docker = { ...fakeDocker([], () => ok()), ...openEngines(engine) };
   const report = { ...silentReport(), note: (line: string) => notes.push(line) };
-  const { refusals } = await tryStore(cluster, { docker, report }, followed);
+  const { refusals } = await tryStore(declaring, { docker, report }, followed);
   return { refusals, notes };
 }
 
@@ -48,10 +54,9 @@ describe('a bucket that allows backups and no recovery', () => {
     expect(await tried()).toEqual(refused);
   });
 
-  it('is a warning for a cluster that backs up there, unless the backups are refused too', async () => {
+  it('is a warning for a cluster that backs up there', async () => {
     openArchive(cluster.prefix, backup);
     expect(await tried()).toEqual(warned);
-    expect(await tried({ failing: 'try-backups' })).toEqual(refused);
   });
 
   it('is a warning for a standby cluster that runs', async () => {
@@ -60,5 +65,39 @@ describe('a bucket that allows backups and no recovery', () => {
 
   it('is a warning for a copy that was just restored', async () => {
     expect(await tried({ isRestored: true })).toEqual(warned);
+  });
+});
+
+describe('a store that takes no file', () => {
+  const failing = 'try-backups';
+  const refused = { refusals: ['refused'], notes: [] };
+  const warned = {
+    refusals: [],
+    notes: [expect.stringMatching(/^warning: .*not confirm that backups work: refused$/)],
+  };
+
+  it('is a warning if the servers already back up to that bucket with those keys', async () => {
+    servers.archive = openArchive(cluster.prefix, backup).archive;
+    expect(await tried({ failing })).toEqual(warned);
+  });
+
+  it('is a warning if they already back up to that volume', async () => {
+    const declaring = declared({ backup: true });
+    expect(await tried({ failing, declaring })).toEqual(refused);
+    servers.archive = { name: 'pgraft-20260101-000000', encryption: 'key' };
+    expect(await tried({ failing, declaring })).toEqual(warned);
+  });
+
+  it('stops a first deploy, although this directory knows the bucket from an earlier cluster', async () => {
+    openArchive(cluster.prefix, backup);
+    expect(await tried({ failing })).toEqual(refused);
+  });
+
+  it('stops the deploy that brings another bucket, or other keys', async () => {
+    servers.archive = openArchive(cluster.prefix, backup).archive;
+    const declaring = declared({ backup: { ...backup, s3: { ...s3, bucket: 'other' } } });
+    expect(await tried({ failing, declaring })).toEqual(refused);
+    vi.stubEnv('PGRAFT_S3_SECRET', 'new');
+    expect(await tried({ failing })).toEqual(refused);
   });
 });
