@@ -47,15 +47,16 @@ const subcommands: Readonly<Record<keyof typeof commands | 'stacks' | 'demote', 
   stacks: async () => import('./commands/stacks.js'),
 };
 
-/**
- * These are not pointed to a cluster of the user's app. `init` writes that app, and `plan`, `deploy` and `adopt` are
- * about a whole stack. The others are for standalone clusters, and must never take the app's cluster for one unasked.
- */
-const findingNoCluster = ['init', 'plan', 'deploy', 'destroy', 'adopt', 'stacks'];
+/** `init` writes the user's app, and `plan`, `deploy` and `adopt` are about a whole stack of it. */
+const findingNoCluster = ['init', 'plan', 'deploy', 'adopt', 'stacks'];
+const onlyStandalone = ['destroy', '--destroy', '--init'];
 
+/** In the directory of an app, a command acts on that app's cluster, unless PGRAFT_PREFIX names another one. */
 async function findClusterFor(command: string): Promise<void> {
   if (findingNoCluster.includes(command) || !hasOwnApp(projectDirectory)) return;
-  await (await import('./app/find-cluster.js')).findCluster();
+  const { expectStandalone, findCluster } = await import('./app/find-cluster.js');
+  if (onlyStandalone.includes(command)) expectStandalone(command);
+  else await findCluster();
 }
 
 const [name = '', ...args] = process.argv.slice(2);
@@ -67,7 +68,7 @@ if (name === '' || name.startsWith('-')) {
   else if (call.action === 'version') console.log(programVersion());
   else {
     await main(async () => {
-      if (call.action === 'status') await findClusterFor('status');
+      await findClusterFor(`--${call.action}`);
       return (await import('./commands/pgraft-cluster.js')).run(call);
     });
   }

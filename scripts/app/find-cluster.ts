@@ -9,9 +9,9 @@ import { SettingsError } from '../../cluster/settings/checks.js';
 import { projectEnvironment } from '../../cluster/settings/load.js';
 import { defaultOf, variableOf, type ClusterSettings, type Key } from '../../cluster/settings/schema.js';
 import { openDocker } from '../access/docker.js';
-import { UserError } from '../lib/errors.js';
-import { seemsStandalone } from '../lib/own-stack.js';
-import { clusterDirectory, projectDirectory } from '../lib/paths.js';
+import { orUndefined, UserError } from '../lib/errors.js';
+import { seemsInOwnStack, seemsStandalone, stackDeploy } from '../lib/own-stack.js';
+import { projectDirectory } from '../lib/paths.js';
 import { choose } from './choose.js';
 import { listClusters } from './run-app.js';
 
@@ -29,19 +29,30 @@ function usualPrefix(): string {
 }
 
 /**
- * Whether a command is about the user's app. A standalone cluster may be in the same project, which its state shows.
+ * Whether a command is about the user's app. A standalone cluster in the same project is meant only if it is named.
  *
  * @param stack the value of --stack
  */
 export function isAboutApp(stack?: string): boolean {
   if (!hasOwnApp(projectDirectory)) return false;
-  return stack !== undefined || !seemsStandalone(usualPrefix());
+  const named = namedPrefix();
+  return stack !== undefined || named === undefined || !seemsStandalone(named);
+}
+
+/** For a command that only a standalone cluster has. @throws UserError in an app's directory, unless one is named */
+export function expectStandalone(command: string): void {
+  if (!hasOwnApp(projectDirectory) || namedPrefix() !== undefined) return;
+  throw new UserError(
+    `nothing was changed: ${command} is for standalone clusters, and this app's cluster belongs to a stack of your own. ` +
+      `${stackDeploy} creates and changes it. To remove it, delete its PgraftCluster from the code and deploy with --allow-dangerous. ` +
+      'If you mean a standalone cluster, name it with PGRAFT_PREFIX',
+  );
 }
 
 /**
  * Sets those variables of this process that the user would otherwise have to set, and has not.
  *
- * @throws UserError when the app has several clusters and none is chosen, or fails and nothing else names one
+ * @throws UserError when no cluster is named, and the app fails, has none, or has several of which none is chosen
  */
 export async function findCluster(): Promise<void> {
   if (!mayRunApp() || (await isSettled())) return;
@@ -86,7 +97,11 @@ function mayRunApp(): boolean {
 }
 
 async function chooseCluster([first, ...others]: readonly DeclaredCluster[]): Promise<DeclaredCluster | undefined> {
-  if (first === undefined || namedPrefix() !== undefined) return undefined;
+  if (namedPrefix() !== undefined) return undefined;
+  if (first === undefined)
+    throw new UserError(
+      'the app of cdktf.json has no PgraftCluster; declare one, or name another cluster with PGRAFT_PREFIX',
+    );
   const way = (prefix: string) => `PGRAFT_PREFIX=${prefix}`;
   return choose([first, ...others], { noun: 'cluster', nameOf: ({ prefix }) => prefix, way });
 }
@@ -127,7 +142,7 @@ async function readableClusters(): Promise<DeclaredCluster[]> {
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
     const prefix = usualPrefix();
-    if (namedPrefix() === undefined && !existsSync(clusterDirectory(prefix)) && !(await isInReach(prefix))) {
+    if (namedPrefix() === undefined && !isDeployedByApp(prefix)) {
       throw new UserError(
         `${error.message}\nCorrect it, or name the cluster with PGRAFT_PREFIX, and its machines, if it has hosts, with PGRAFT_HOSTS`,
       );
@@ -135,8 +150,15 @@ async function readableClusters(): Promise<DeclaredCluster[]> {
     console.error(
       `warning: the app of cdktf.json fails, so it does not tell the machines and settings of cluster ${prefix}; if that has hosts, set PGRAFT_HOSTS`,
     );
+    setUnlessGiven({ PGRAFT_PREFIX: prefix });
     return [];
   }
+}
+
+/** Any other cluster of the default prefix may be a standalone one, or that of another app. */
+function isDeployedByApp(prefix: string): boolean {
+  const record = orUndefined(() => readRecord(recordPath(projectDirectory, prefix)));
+  return record?.firstDeploy !== undefined && seemsInOwnStack(prefix);
 }
 
 function pointTo({ prefix, hosts, home, engine }: DeclaredCluster): void {

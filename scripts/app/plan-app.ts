@@ -24,7 +24,7 @@ import { runTerraform } from './run-terraform.js';
 
 const engineLimit = 10_000;
 
-/** Neither the app nor the state of its stack has the cluster. */
+/** Neither the app nor the state of its stack has the cluster that PGRAFT_PREFIX names. */
 export class NotInAppError extends UserError {}
 
 export interface AppPlanOptions {
@@ -161,10 +161,9 @@ async function chooseStack(app: App): Promise<Stack> {
 function expectCluster(json: string, { name }: Stack): void {
   const named = namedPrefix();
   if (clustersIn(json).some(({ prefix }) => prefix === (named ?? prefix))) return;
+  if (named === undefined) throw new UserError(`stack ${name} has no PgraftCluster; declare one`);
   throw new NotInAppError(
-    named === undefined
-      ? `stack ${name} has no PgraftCluster; declare one`
-      : `PGRAFT_PREFIX is ${cut(named)}, and this app has no such cluster; unset it, or choose a stack with --stack`,
+    `PGRAFT_PREFIX is ${cut(named)}, and this app has no such cluster; unset it, or choose a stack with --stack`,
   );
 }
 

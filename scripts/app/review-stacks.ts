@@ -86,11 +86,8 @@ async function stacksWithClusters(app: App): Promise<{ stacks: readonly Stack[];
     }
   }
   if (found.stacks.length > 0) return found;
-  throw new NotInAppError(
-    named === undefined
-      ? 'no stack of this app has a PgraftCluster; declare one'
-      : 'no stack of this app has the cluster that PGRAFT_PREFIX names; unset it',
-  );
+  if (named === undefined) throw new UserError('no stack of this app has a PgraftCluster; declare one');
+  throw new NotInAppError('no stack of this app has the cluster that PGRAFT_PREFIX names; unset it');
 }
 
 async function prefixesInState({ terraform, env }: App, stack: Stack): Promise<string[]> {

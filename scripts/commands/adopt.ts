@@ -1,7 +1,7 @@
 /** npm run adopt: adopts a running cluster whose Terraform state is lost or belongs to another checkout. */
 import { commandName, projectNoun } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
-import { isAboutApp } from '../app/find-cluster.js';
+import { isAboutApp, namedPrefix } from '../app/find-cluster.js';
 import { NotInAppError, withAppPlan, type AppPlan } from '../app/plan-app.js';
 import { openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
@@ -29,9 +29,8 @@ export const command = openCommand('adopt')
 export async function run(): Promise<number> {
   const { stack } = command.opts<{ readonly stack?: string }>();
   if (stack !== undefined && !isAboutApp(stack)) throw onlyForOwnApp('--stack');
-  const isInApp =
-    stack !== undefined || (isAboutApp() && !(await hasStandaloneServers(loadSettings(projectDirectory).prefix)));
-  if (!isInApp) return adoptStandalone();
+  const named = stack === undefined ? namedPrefix() : undefined;
+  if (!isAboutApp(stack) || (named !== undefined && (await hasStandaloneServers(named)))) return adoptStandalone();
   try {
     return await withAppPlan({ stack, purpose: 'adopt' }, showAdopted);
   } catch (error) {

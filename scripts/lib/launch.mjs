@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { isInstalled, programDirectory, projectDirectory } from '../../base/directories.mjs';
+import { isInstalled, isPackaged, programDirectory, projectDirectory } from '../../base/directories.mjs';
 import { makeDirectory, replaceFile } from '../../base/durable.mjs';
 import { parseEnvText } from '../../base/env-syntax.mjs';
 import { fileProblem } from '../../base/file-problem.mjs';
@@ -27,11 +27,10 @@ export async function launch(target, entry) {
   });
   await reportingMistakes(async () => {
     let directory = join(programDirectory, 'dist', target);
-    if (isInstalled) {
-      expectBuilt(directory);
-      // init stores nothing in .pgraft, and a refused init must leave the directory as it was
-      if (process.argv[2] !== 'init') keepOutOfGit();
-    } else directory = await (await import('../../setup/dist.mjs')).runnableBuild(target);
+    if (isPackaged) expectBuilt(directory);
+    else directory = await (await import('../../setup/dist.mjs')).runnableBuild(target);
+    // init stores nothing in .pgraft, and a refused init must leave the directory as it was
+    if (isInstalled && process.argv[2] !== 'init') keepOutOfGit();
     await import(pathToFileURL(join(directory, `${entry}.js`)).href);
   });
 }

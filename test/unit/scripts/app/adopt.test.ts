@@ -5,6 +5,7 @@ import { command, run } from '../../../../scripts/commands/adopt.js';
 
 const usual = {
   hasApp: true,
+  named: undefined as string | undefined,
   hasStandaloneServers: false,
   isDeclared: true,
   isRepaired: true,
@@ -12,7 +13,10 @@ const usual = {
 };
 const world = vi.hoisted(() => ({ planned: [] as object[] }) as typeof usual & { planned: object[] });
 
-vi.mock('../../../../scripts/app/find-cluster.js', () => ({ isAboutApp: () => world.hasApp }));
+vi.mock('../../../../scripts/app/find-cluster.js', () => ({
+  isAboutApp: () => world.hasApp,
+  namedPrefix: () => world.named,
+}));
 vi.mock('../../../../scripts/operations/checks/stack-kind.js', () => ({
   hasStandaloneServers: async () => Promise.resolve(world.hasStandaloneServers),
 }));
@@ -40,13 +44,14 @@ beforeEach(() => {
 
 it.each([
   [{}, undefined],
-  [{ hasStandaloneServers: true }, 'platform'],
+  [{ hasStandaloneServers: true }, undefined],
+  [{ named: 'copy', hasStandaloneServers: true }, 'platform'],
 ])("repairs the state of the app's stack with %j and --stack %s", async (given, stack) => {
   expect(await adopt(given, stack)).toBe(0);
   expect(world.planned).toEqual([{ stack, purpose: 'adopt' }]);
 });
 
-it.each([{ hasApp: false }, { hasStandaloneServers: true }, { isDeclared: false }])(
+it.each([{ hasApp: false }, { named: 'copy', hasStandaloneServers: true }, { named: 'copy', isDeclared: false }])(
   'adopts a standalone cluster with %j',
   async (given) => {
     await expect(adopt(given)).rejects.toThrow('the standalone way');

@@ -70,16 +70,30 @@ afterEach(() => {
 describe('a standalone cluster in the directory of the app', () => {
   const state = '.pgraft/pgraft/terraform.cluster.tfstate';
 
-  it('is the one that commands mean', async () => {
+  beforeEach(() => {
     write(state, { resources: [{ type: 'docker_volume' }] });
-    await find();
-    expect([world.runs, process.env['PGRAFT_PREFIX']]).toEqual([0, undefined]);
+    world.running = ['pgraft'];
   });
 
-  it('no longer is once it is destroyed', async () => {
-    write(state, { resources: [] });
+  it('is the one that commands mean if it is named', async () => {
+    vi.stubEnv('PGRAFT_PREFIX', 'pgraft');
+    await find();
+    expect([world.runs, (await load()).isAboutApp()]).toEqual([0, false]);
+    (await load()).expectStandalone('destroy');
+  });
+
+  it("gives way to the app's cluster otherwise", async () => {
+    expect((await load()).isAboutApp()).toBe(true);
     await find();
     expect(process.env['PGRAFT_PREFIX']).toBe('shop');
+  });
+
+  it('does not stand in for an app that has no cluster, or fails', async () => {
+    world.clusters = [];
+    await expect(find()).rejects.toThrow(/has no PgraftCluster.*PGRAFT_PREFIX/);
+    vi.resetModules();
+    world.clusters = undefined;
+    await expect(find()).rejects.toThrow(/needs STAGE[^]*PGRAFT_PREFIX/);
   });
 });
 
@@ -92,8 +106,13 @@ describe('an app that fails', () => {
     await expect(find()).rejects.toThrow(/needs STAGE[^]*PGRAFT_PREFIX/);
   });
 
-  it('keeps a new checkout from no running cluster of the default prefix', async () => {
+  it('is an error too if the engine has some cluster of the default prefix', async () => {
     world.running = ['pgraft'];
+    await expect(find()).rejects.toThrow(/needs STAGE[^]*PGRAFT_PREFIX/);
+  });
+
+  it('is a warning if it has deployed the cluster of the default prefix from here', async () => {
+    write('.pgraft/pgraft/cluster.json', { firstDeploy: { attempt: 1, finished: true } });
     await find();
     expect(console.error).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('warning: the app'));
   });
