@@ -83,7 +83,11 @@ const accessLayer = {
 };
 
 /** The folders of scripts/, from the lowest. Each imports only those before it. */
-const folders = 'lib state access preflight catalog status verify plan operations app init hooks commands'.split(' ');
+const folders =
+  'lib state access preflight catalog status verify plan migrations operations app init hooks commands'.split(' ');
+
+/** Every folder may meet what an old release has left, so each may import this one. */
+const openFolder = 'migrations';
 
 /** The same within scripts/operations/: what all share, then the features, then what runs several of them. */
 const floors = [
@@ -113,7 +117,7 @@ function folderOrder(parent, order) {
         Literal(node) {
           if (!/^(Import|Export)/.test(node.parent.type) || !String(node.value).startsWith('.')) return;
           const other = folderOf(join(dirname(context.filename), String(node.value)));
-          if (order.indexOf(other) > order.indexOf(own))
+          if (other !== openFolder && order.indexOf(other) > order.indexOf(own))
             context.report({ node, message: `${parent}/${own}/ lies below ${other}/: move down what both need.` });
         },
       };

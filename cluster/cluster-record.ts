@@ -2,16 +2,14 @@
  * The local record of a cluster's deploys: `cluster.json` in the cluster's directory. Hooks and commands write it
  * through scripts/state/deploy-record.ts, and a destroy removes it.
  */
-import { existsSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import * as z from 'zod';
-import { commandName } from '../base/commands.mjs';
-import { readTextFile } from '../base/text-file.mjs';
 import { compareVersions, isVersion, programVersion } from '../base/version.mjs';
 import { hostsSettings } from './settings/hosts.js';
 import { restoreRequest } from './settings/restore.js';
-import { SettingsError } from './settings/checks.js';
 import { stateDirectory } from './state-path.js';
+import { parsed, rewriteFix } from './record-file.js';
+import { readFormerRecord } from '../scripts/migrations/former-files.js';
 
 const firstDeploy = z.strictObject({
   /** 1 for the first attempt. */
@@ -42,7 +40,7 @@ const schema = z.strictObject({
   unmanaged: z.array(z.string()).readonly().optional(),
   /** The ids of the latest deploys of a standalone cluster from here, and its state's revision at the last of them. */
   lastDeploy: z.strictObject({ ids: z.array(z.string()), lineage: z.string(), serial: z.int() }).optional(),
-  /** Failover was paused by a hook, not by the user, so the next hook resumes it. */
+  /** Failover was paused by a hook, not by the user (scripts/migrations/untimed-pause.ts). */
   failoverPaused: z.literal(true).optional(),
   /** The last trial start of PostgreSQL with the declared image and settings. */
   tried: tried.optional(),
@@ -56,31 +54,18 @@ const schema = z.strictObject({
 
 export type ClusterRecord = Readonly<z.infer<typeof schema>>;
 
-/** The files that version 0.1.0 used instead of the record. */
-export const legacyFiles = ['first-deploy.json', 'unfinished', 'strangers.json', 'failover-paused'];
-
 export function recordPath(root: string, prefix: string): string {
   return resolve(root, stateDirectory(prefix), 'cluster.json');
 }
 
-/** Read the record, or the legacy files until it is first written. @throws SettingsError when a file is damaged */
+/** @throws SettingsError when a file is damaged */
 export function readRecord(path: string): ClusterRecord {
   const record = parsed(
     path,
     z.preprocess(withoutNewerFields, schema),
     rewriteFix('{"firstDeploy": {"attempt": 1, "finished": true}}'),
   );
-  if (record !== undefined) return record;
-  const [first = '', unfinished = '', unmanaged = '', paused = ''] = legacyFiles.map((name) =>
-    join(dirname(path), name),
-  );
-  const fix = 'remove it: containers of a killed deploy are then named, and not removed';
-  return {
-    firstDeploy: parsed(first, firstDeploy, rewriteFix('{"attempt": 1, "finished": true}')),
-    unfinished: existsSync(unfinished) || undefined,
-    unmanaged: parsed(unmanaged, z.object({ strangers: z.array(z.string()) }), fix)?.strangers,
-    failoverPaused: existsSync(paused) || undefined,
-  };
+  return record ?? readFormerRecord(dirname(path));
 }
 
 /** The number of this attempt at the first deploy. It is frozen once the cluster has formed, to keep plans empty. */
@@ -97,18 +82,4 @@ function withoutNewerFields(record: unknown): unknown {
   return Object.fromEntries(
     Object.entries(record as object).filter(([key, value]) => fields[key]?.safeParse(value).success),
   );
-}
-
-function rewriteFix(text: string): string {
-  return `write ${text} into it where ${commandName('status')} says that the cluster is healthy, else false in place of true`;
-}
-
-function parsed<T>(path: string, form: z.ZodType<T>, fix: string): T | undefined {
-  const text = readTextFile(path);
-  if (text === undefined) return undefined;
-  try {
-    return form.parse(JSON.parse(text));
-  } catch {
-    throw new SettingsError([`${path} is damaged; ${fix}`]);
-  }
 }

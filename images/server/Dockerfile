@@ -144,7 +144,7 @@ RUN find /usr/local/lib/pgraft-node -type f -exec sed -i 's/\r$//' {} + \
  && ln -s /var/lib/postgresql/cluster/backup.d /etc/pgbackrest/conf.d
 
 # pgraft.rewind: an image without it, or with "recovers-first", could leave one server with other data than the rest.
-# A deploy compares the servers before it replaces such containers (scripts/verify/older-images.ts).
+# A deploy compares the servers before it replaces such containers (scripts/migrations/older-images.ts).
 LABEL org.opencontainers.image.title="postgres-pgraft" \
       org.opencontainers.image.description="PostgreSQL $PG_MAJOR with the pgraft extension: Raft inside the server" \
       org.opencontainers.image.licenses="Apache-2.0" \

@@ -1,7 +1,7 @@
 /** What a server of a standby cluster tells of itself (images/server/node/sites/follow-status.sh). Pure. */
 import * as z from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
-import { codeFor, followWordings } from './image/released-wordings.js';
+import { codeFor, followWordings } from '../migrations/wordings.js';
 
 const message = z.string().transform(serverMessage).optional();
 const figure = z.coerce.number().optional();

@@ -4,7 +4,7 @@ import { serverMessage } from '../../base/commands.mjs';
 import type { Docker } from './docker.js';
 import { readFollowFacts, type FollowFacts } from './follow-facts.js';
 import { ofNode, runIn } from './image/client.js';
-import { reasonWordings } from './image/released-wordings.js';
+import { reasonFor } from '../migrations/wordings.js';
 
 const schema = z.object({
   data: z.enum(['none', 'present']),
@@ -46,12 +46,6 @@ export type NodeState = AnsweredState & {
 export type NodeAnswer =
   { readonly asked: true; readonly state: NodeState } | { readonly asked: false; readonly problem: string };
 
-/** Older images report no `reason`, so derive it from the message. */
-function legacyReason({ phase, message }: AnsweredState): NodeState['reason'] {
-  const fits = reasonWordings.filter(({ phases }) => phases?.some((one) => one === phase) ?? true);
-  return fits.find(({ says }) => says.test(message))?.reason ?? '';
-}
-
 /**
  * Asks a node for its state. `deadline` is in milliseconds.
  *
@@ -73,7 +67,7 @@ export function readState(text: string): NodeAnswer {
   if (result.success) {
     const { data } = result;
     const follow = readFollowFacts(text);
-    return { asked: true, state: { ...data, reason: data.reason ?? legacyReason(data), ...(follow && { follow }) } };
+    return { asked: true, state: { ...data, reason: data.reason ?? reasonFor(data), ...(follow && { follow }) } };
   }
   const fields = [...new Set(result.error.issues.map((issue) => issue.path.join('.')))].join(', ');
   return { asked: false, problem: `pgraft-node state answered without a valid ${fields}` };

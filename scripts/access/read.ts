@@ -3,7 +3,7 @@ import { containerName, maximumNodes, networkName, nodeName, volumeName } from '
 import { UserError } from '../lib/errors.js';
 import { UnreachableError } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
-import { compiledWordings } from './image/released-wordings.js';
+import { compiledWordings } from './image/compiled-wordings.js';
 import { askState, type NodeAnswer } from './node-state.js';
 import { shortDeadline } from './patience.js';
 import { noAnswer, readNode, type SqlAnswer } from './read-node.js';

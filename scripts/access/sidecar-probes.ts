@@ -7,7 +7,7 @@ import { portsInside, type Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
 import { deadlineOn, type Engine } from './engine.js';
-import { compiledWordings } from './image/released-wordings.js';
+import { compiledWordings } from './image/compiled-wordings.js';
 import { logInAt } from './sql.js';
 
 /** After a login at a server has failed, PgBouncer repeats that error to the next client, and only then tries again. */

@@ -360,8 +360,3 @@ export function pickPrimary(view: ClusterView): Named {
 export function hasTimedPause({ raft }: NodeView): boolean {
   return raft.available && (raft.pauseLimit ?? 0) > 0;
 }
-
-/** False if a server is of a version that would never end such a pause. */
-export function canTimePause({ nodes }: ClusterView): boolean {
-  return !nodes.some(({ raft }) => raft.available && raft.pauseLimit === null);
-}

@@ -102,3 +102,19 @@ export function moveSql(extension: string, schema: string): string {
 function schemaSql(schema: string | undefined): string[] {
   return schema === undefined || schema === 'pg_catalog' ? [] : [`create schema if not exists ${quoted(schema)}`];
 }
+
+/**
+ * ALTER DEFAULT PRIVILEGES holds for one creating role, so a new role has none. No other session ever sees it. Revoking
+ * them afterwards would leave them in pg_init_privs, and so in every dump.
+ */
+export function withoutDefaultPrivileges(statement: string): string[] {
+  const role = 'pgraft_extension_installer';
+  return [
+    `create role ${role} superuser`,
+    `set local role ${role}`,
+    statement,
+    'set local role none',
+    `reassign owned by ${role} to session_user`,
+    `drop role ${role}`,
+  ];
+}

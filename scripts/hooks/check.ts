@@ -1,7 +1,6 @@
 /** Check runs after a server's container is created. It waits until a member is healthy or a new server answers. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
-import { openPauseNote } from '../access/pause-record.js';
 import { openReport } from '../lib/report.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { backUpState } from '../state/terraform-state.js';
@@ -24,10 +23,10 @@ await main(async () => {
   await withDeployedLive(input, async (live) => {
     const known = { formed: live.secrets?.formed ?? false, members: live.secrets?.members ?? [] };
     const { nodes, reloadable } = cluster;
-    const [lock, pause] = [openRollingUpdateLock(input.prefix), openPauseNote(input.prefix)];
+    const lock = openRollingUpdateLock(input.prefix);
     const look = openWatch(live, live.clock);
     const backup = known.formed ? await currentBackupLines(cluster, live.docker) : [];
-    const tools = { ...live, report: openReport(), look, known, nodes, lock, pause, reloadable, backup };
+    const tools = { ...live, report: openReport(), look, known, nodes, lock, reloadable, backup };
     await checkNode({ id: input.node, container: input.container }, tools);
   });
   return 0;

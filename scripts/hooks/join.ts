@@ -7,7 +7,7 @@ import { finishFirstDeploy, recordMachines } from '../state/deploy-record.js';
 import { openReport, type Report } from '../lib/report.js';
 import { afresh, withOneReading } from '../lib/one-reading.js';
 import { readSecrets, secretsPath, writeSecrets } from '../state/secrets.js';
-import { backUpState, forgetFormerState } from '../state/terraform-state.js';
+import { backUpState } from '../state/terraform-state.js';
 import { closeServers } from '../operations/access/send.js';
 import { bootstrap } from '../operations/members/bootstrap.js';
 import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
@@ -25,11 +25,13 @@ import { recoverFromServers } from '../access/recover-secrets.js';
 import { reconcileHook } from '../operations/reconcile/reconcile.js';
 import { beginSite } from '../operations/sites/reconcile-site.js';
 import { sendSizing } from '../operations/machines/sizing.js';
+import { forgetFormerState } from '../migrations/former-files.js';
+import { projectDirectory } from '../lib/paths.js';
 
 await main(async () => {
   const { cluster } = readHookCall('join', process.env);
   await backUpState(cluster.prefix);
-  forgetFormerState(cluster.prefix);
+  forgetFormerState(projectDirectory, cluster.prefix);
   // no other hook precedes a change of the backup settings alone, or the retry of a failed Join
   await checkAndPrepareDeploy(cluster);
   const report = openReport();

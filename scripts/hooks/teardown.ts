@@ -5,7 +5,6 @@ import { main } from '../lib/command.js';
 import { changeRecord } from '../state/deploy-record.js';
 import { ancestorTerraform, isTearingDown } from '../lib/processes.mjs';
 import { refuseWhileProtected } from '../access/protection.js';
-import { forgetFormerState } from '../state/terraform-state.js';
 import { removeSecrets, secretsPath } from '../state/secrets.js';
 import { openReport } from '../lib/report.js';
 import { markWithoutVeto } from '../operations/backups/destroy-mark.js';
@@ -15,6 +14,8 @@ import { sweepBeforeTeardown } from '../operations/deploy/sweep-killed.js';
 import { sweepOwnStack } from '../operations/deploy/sweep-own-stack.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { openDocker } from '../access/docker.js';
+import { forgetFormerState } from '../migrations/former-files.js';
+import { projectDirectory } from '../lib/paths.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('teardown', process.env);
@@ -33,7 +34,7 @@ await main(async () => {
   await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], docker);
   if (cluster.ownStack === true) await sweepOwnStack(cluster, docker);
   await sweepBeforeTeardown(prefix, docker);
-  forgetFormerState(prefix);
+  forgetFormerState(projectDirectory, prefix);
   changeRecord(prefix, {
     firstDeploy: undefined,
     lastDeploy: undefined,

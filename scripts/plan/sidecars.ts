@@ -4,8 +4,9 @@ import { hookAddress } from '../../cluster/hooks.js';
 import { eachMachine, onMachine } from '../../cluster/hosts.js';
 import { isInRange } from '../../cluster/settings/subnet.js';
 import { variablesIn } from '../../cluster/settings/traces.js';
-import { maximumNodes, nodeName } from '../../cluster/topology.js';
+import { maximumNodes } from '../../cluster/topology.js';
 import type { ResourceChange, TerraformPlan } from './terraform-plan.js';
+import { poolersWaitForServer } from '../migrations/pooler-order.js';
 
 const machineIds = Array.from({ length: maximumNodes }, (_, index) => index + 1);
 
@@ -86,14 +87,12 @@ export function poolersSentence(plan: Pick<TerraformPlan, 'resources'>): string 
   return words && `${words}${address}${privateRemark(plan, 'rw')}`;
 }
 
-/** The state of an earlier version lacks the hook Pooler-roll, and has the poolers of `hosts` depend on the servers' trials. */
 function replacementOf({ resources }: Pick<TerraformPlan, 'resources'>): 'together' | 'by machine' | 'with the roll' {
   const had = (address: string) => resources.get(address)?.before !== undefined;
   const goes = (address: string) => resources.get(address)?.action === 'replace';
   const ids = machineIds.filter((id) => ['rw', 'ro'].some((name) => goes(`docker_container.${onMachine(name, id)}`)));
   if (ids.length > 0 && ids.every((id) => had(hookAddress('pooler-roll', id)))) return 'by machine';
-  const waits = (id: number) => !had(hookAddress('admit', id)) && goes(`docker_container.${nodeName(id)}`);
-  return ids.some(waits) ? 'with the roll' : 'together';
+  return ids.some((id) => poolersWaitForServer(resources, id)) ? 'with the roll' : 'together';
 }
 
 /** Undefined where nothing changes for Prometheus. */

@@ -4,7 +4,7 @@ import type { Machine } from '../../cluster/hosts.js';
 import { toleratedFailures } from '../../cluster/quorum.js';
 import type { StandbySettings } from '../../cluster/settings/standby.js';
 import { ownProblemsOf, problemOf, quorumOf, votersOf } from '../status/health.js';
-import { lowersAfterRoll } from '../status/pause.js';
+import { lowersAfterRoll } from '../migrations/untimed-pause.js';
 import { findNode, primaryOf, type ClusterView } from '../access/view.js';
 import type { UnloggedRelations } from '../access/unlogged-relations.js';
 import type { Comparison } from '../verify/comparison.js';

@@ -12,6 +12,7 @@ import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { parseSettings } from '../../cluster/settings/sources.js';
 import { currentArchive, keepArchive, storeCertificateFile, type Archive } from './archives.js';
 import { clusterDirectory, writePrivateFile } from '../lib/paths.js';
+import { withoutFormerLimit } from '../migrations/archive-settings.js';
 
 /** The version of PostgreSQL that has written an archive. */
 export function versionOfArchive({ source }: Pick<Archive, 'source'>): number {
@@ -43,7 +44,7 @@ export function recordSource(
   keepArchive(prefix, { ...archive, source });
 }
 
-type Recorded = { readonly [K in keyof ClusterSettings]?: ClusterSettings[K] | undefined };
+export type Recorded = { readonly [K in keyof ClusterSettings]?: ClusterSettings[K] | undefined };
 
 /**
  * The recorded settings that `declared` leaves at their defaults. Only the archive's own version of PostgreSQL can read
@@ -76,11 +77,4 @@ export function withOwnCertificate(
   const certificate = join(clusterDirectory(prefix), storeCertificateFile);
   writePrivateFile(certificate, Buffer.from(s3.certificate, 'base64').toString());
   return { ...inherited, backup: { ...backup, s3: { ...backup.s3, certificate } } };
-}
-
-/** The archives of 0.4.0 and earlier record this limit of the WAL queue although their users did not set it. */
-function withoutFormerLimit(source: Recorded): Recorded {
-  if (source.backup === undefined) return source;
-  const { waiting, ...backup } = source.backup;
-  return waiting === 3072 ? { ...source, backup } : source;
 }

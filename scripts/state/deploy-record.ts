@@ -1,13 +1,6 @@
 /** Writes the local record of a cluster (see cluster/cluster-record.ts) and its remembered settings. */
-import { rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import {
-  currentAttempt,
-  legacyFiles,
-  readRecord,
-  recordPath,
-  type ClusterRecord,
-} from '../../cluster/cluster-record.js';
+import { dirname } from 'node:path';
+import { currentAttempt, readRecord, recordPath, type ClusterRecord } from '../../cluster/cluster-record.js';
 import { hookBeginEmptyVariable, type HookCluster } from '../../cluster/hook-input.js';
 import { hostsOf, isActive } from '../../cluster/hosts.js';
 import { rememberedSettingsPath } from '../../cluster/settings/load.js';
@@ -15,6 +8,7 @@ import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { readTextFile } from '../../base/text-file.mjs';
 import { projectDirectory, removePrivateFile, writePrivateFile } from '../lib/paths.js';
 import { ownerOfRun } from '../lib/rolling-update-lock.js';
+import { forgetFormerRecord } from '../migrations/former-files.js';
 
 /**
  * Merge `changes` into the record; an undefined value removes its field.
@@ -31,18 +25,14 @@ export function changeRecord(prefix: string, changes: ClusterRecord, root = proj
     return;
   }
   writePrivateFile(path, `${text}\n`);
-  removeLegacyFiles(path);
+  forgetFormerRecord(dirname(path));
 }
 
 export function forgetRecord(prefix: string, root = projectDirectory): void {
   const path = recordPath(root, prefix);
-  // remove the legacy files first: without the record they would be read again
-  removeLegacyFiles(path);
+  // first, because without the record they would be read again
+  forgetFormerRecord(dirname(path));
   removePrivateFile(path);
-}
-
-function removeLegacyFiles(path: string): void {
-  for (const name of legacyFiles) rmSync(join(dirname(path), name), { force: true });
 }
 
 /** Whether the first deploy, or one by npm start, has begun and not succeeded. */

@@ -5,7 +5,7 @@
  * that finds a truncated state and no running Terraform restores the backup.
  */
 import { accessSync, constants, existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { markerAddress } from '../../cluster/marker.js';
@@ -126,12 +126,6 @@ export async function backUpState(prefix: string, root = projectDirectory): Prom
   const path = statePath(root, prefix);
   const state = await readState(path);
   if (state !== undefined) writePrivateFile(`${path}.backup`, state.text);
-}
-
-/** Remove the state of the separate image stack of version 0.1.0. It held only the image. */
-export function forgetFormerState(prefix: string): void {
-  const path = join(dirname(statePath(projectDirectory, prefix)), 'terraform.image.tfstate');
-  for (const name of [path, `${path}.backup`, lockInfoPath(path)]) rmSync(name, { force: true });
 }
 
 /** Terraform creates an empty file in order to lock it. Had it truncated a real state, there would be a backup. */

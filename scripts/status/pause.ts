@@ -1,7 +1,6 @@
 /** Describes a pause of failover, and what ends it. Pure. */
 import { commandName } from '../../base/commands.mjs';
-import { canTimePause, hasTimedPause, leaderOf, type ClusterView, type NodeView } from '../access/view.js';
-import { votersOf } from './health.js';
+import { hasTimedPause, leaderOf, type ClusterView, type NodeView } from '../access/view.js';
 import { dockerFor } from './machine-advice.js';
 
 /** As `node` knows it; undefined if failover is enabled. */
@@ -22,12 +21,4 @@ export function blockingPause(view: ClusterView): string | undefined {
   const leader = leaderOf(view);
   if (leader?.raft.available !== true || leader.raft.promotion?.nodeId === leader.id) return undefined;
   return pauseReason(view, leader);
-}
-
-/**
- * Older servers would never end the pause of a deploy that dies (R49). They are replaced in the usual order and keep
- * their limits, which Join then lowers.
- */
-export function lowersAfterRoll(view: ClusterView): boolean {
-  return votersOf(view).length > 1 && !canTimePause(view);
 }

@@ -1,7 +1,7 @@
 /** The report replicas on the status page (safety.md R44). Pure. */
 import { commandName } from '../../base/commands.mjs';
 import { reportReplicasAmong } from '../../cluster/report-replicas.js';
-import { compiledWordings } from '../access/image/released-wordings.js';
+import { compiledWordings } from '../access/image/compiled-wordings.js';
 import { isReportReplica, primaryOf, type ClusterView, type NodeView, type SettingDifference } from '../access/view.js';
 
 /** Those of report_settings() in images/server/node/postgres/configuration.sh. */

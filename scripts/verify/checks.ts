@@ -10,7 +10,7 @@ import { addOnce, deadlineFor, type Inspection } from './inspection.js';
 import type { Owner } from './owners.js';
 import { checkPages } from './pages.js';
 import type { Position } from './progress.js';
-import { readerRole } from './query-reader.js';
+import { readerRole } from '../migrations/query-reader.js';
 import { checkStoredPages } from './stored-pages.js';
 import { checkWal } from './wal.js';
 

@@ -8,7 +8,7 @@ import { sizeText } from '../status/format.js';
 import { durationText } from './estimate.js';
 import { filesOn } from './files.js';
 import type { Load } from './load.js';
-import { mayDiffer } from './older-images.js';
+import { mayDiffer } from '../migrations/older-images.js';
 import type { Server } from './replay.js';
 
 const sizeDeadline = 10_000;

@@ -7,7 +7,7 @@ import { extension } from './extensions.js';
 import type { Inspection } from './inspection.js';
 import { withInstalled, type Installation } from './installation.js';
 import type { DatabasePosition, TablePosition } from './progress.js';
-import { queryFunction, queryReader } from './query-reader.js';
+import { queryFunction, queryLimit, queryReader } from '../migrations/query-reader.js';
 import type { Reader } from './reader.js';
 import type { Server } from './replay.js';
 import { canScan, scanFunctions, scanReader } from './scan-reader.js';
@@ -16,9 +16,6 @@ import { checkIndex, checkTable, checkVisibilityMap, type Prefixes } from './str
 
 /** initdb's objects have lower oids. */
 const firstUserOid = 16384;
-
-const olderImage =
-  "a server has the image of 0.4.0 or earlier, so the comparison of rows cannot keep a table owner's functions from reading everything";
 
 export interface DatabaseCheck {
   /** The oids of the tables that must not be read (stored-pages.ts). */
@@ -57,7 +54,7 @@ export async function checkDatabase(
       // without a standby, no reader is called
       if (standbys.every((standby) => scans.get(standby))) await checkWith(scanReader(database));
       else {
-        inspection.limits.push(olderImage);
+        inspection.limits.push(queryLimit);
         await withInstalled(inspection, queryFunction(database.oid), subject, async () =>
           checkWith(queryReader(database)),
         );

@@ -1,6 +1,6 @@
 /** R49: a released server applies a timed pause of failover, and its end, as the others do. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { canTimePause } from '../../scripts/access/view.js';
+import { canTimePause } from '../../scripts/migrations/untimed-pause.js';
 import { eventually } from '../support/eventually.js';
 import { releasedImage } from '../support/released-image.js';
 import { FaultCluster, FaultServer } from './fault-cluster.js';

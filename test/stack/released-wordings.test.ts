@@ -2,12 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import {
-  compiledWordings,
-  followWordings,
-  reasonWordings,
-  releasedWordings,
-} from '../../scripts/access/image/released-wordings.js';
+import { followWordings, reasonWordings, releasedWordings } from '../../scripts/migrations/wordings.js';
+import { compiledWordings } from '../../scripts/access/image/compiled-wordings.js';
 
 const releases = ['19e392f', '1c339b6', '7b03924', 'f393f428'] as const;
 

@@ -1,7 +1,7 @@
 -- Creates or repairs what the servers need to log in to each other: the extension in database postgres, and the role
 -- pgraft_replication with its own grants, independent of PUBLIC. Writes only what is missing. Run when a cluster is
 -- created, periodically by the primary (server/way_in.c), and by
--- scripts/operations/members/replication-role.ts.
+-- scripts/migrations/replication-role.ts.
 -- pg_rewind needs the file functions. They expose nothing new, since a base backup reads all files anyway.
 -- Keep comments on lines of their own: images/server/node/data/initialize.sh drops those and joins the rest into one statement.
 DO $way_in$

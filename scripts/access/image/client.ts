@@ -3,9 +3,9 @@ import type { Companion } from '../../../cluster/image-tag.js';
 import { onlyReading } from '../../lib/one-reading.js';
 import type { DockerOutcome } from '../docker-errors.js';
 import type { Docker } from '../docker.js';
-import { codeFor, releasedWordings } from './released-wordings.js';
+import { codeFor, releasedWordings } from '../../migrations/wordings.js';
 
-/** Of `pgraft-node`, in a server's container. `copy-anew` is the one name of `reinit` that all releases know. */
+/** Of `pgraft-node`, in a server's container. */
 export type NodeCommand =
   | readonly ['state' | 'position' | 'configure' | 'settings' | 'tls' | 'raft-key' | 'initialize' | 'lower' | 'forget']
   | readonly ['backups' | 'backup-settings' | 'try-backups' | 'verify-archive' | 'store-passwords' | 'keep-passwords']
@@ -17,7 +17,7 @@ export type NodeCommand =
   | readonly ['takeover', 'measure' | 'status']
   | readonly ['promotion', 'hold' | 'resume' | 'find-drop' | 'end' | 'seed' | 'join', ...string[]]
   | readonly ['demotion', 'check' | 'stop' | 'archive' | 'lift', ...string[]]
-  | readonly ['backup' | 'rehearsed' | 'sizing' | 'clone' | 'copy-anew' | 'recover', ...string[]];
+  | readonly ['backup' | 'rehearsed' | 'sizing' | 'clone' | 'reinit' | 'recover', ...string[]];
 
 /** Of `pgraft-node`, in a container of its own. */
 export type TemporaryCommand =
@@ -59,11 +59,23 @@ export const ofPooler = (...words: PoolerCommand) => commandOf('pooler', words);
 export const ofExporter = (word: 'poolers') => commandOf('exporter', [word]);
 export const ofCompanion = (companion: Companion, word: 'state' | 'configure' | 'tls') => commandOf(companion, [word]);
 
+/** The failures that an image tells apart. `unsupported`: it is older than the sub-command, or than one of its arguments. */
+export const failureCodes = [
+  'unsupported',
+  'no-backups',
+  'backup-running',
+  'tls-damaged',
+  'other-app-password',
+  'other-superuser-password',
+  'not-configured',
+  'transaction-open',
+] as const;
+
 export interface ImageAnswer extends DockerOutcome {
   /** What the image has said last, without the name of its program; all of `problem` if it has said nothing. */
   readonly cause: string;
   /** Decide by this, never by the words. @default - no failure that a program tells apart */
-  readonly code?: keyof typeof releasedWordings | undefined;
+  readonly code?: (typeof failureCodes)[number] | undefined;
 }
 
 /** @throws UnreachableError only when the engine itself does not answer */
@@ -82,7 +94,6 @@ const codeLine = /(?<=^|; )pgraft-code: ([a-z-]+); /g;
 export function answerOf(outcome: DockerOutcome): ImageAnswer {
   const given = [...outcome.problem.matchAll(codeLine)].at(-1)?.[1];
   const problem = outcome.problem.replace(codeLine, '');
-  const codes = Object.keys(releasedWordings) as (keyof typeof releasedWordings)[];
-  const code = given === undefined ? codeFor(releasedWordings, problem) : codes.find((one) => one === given);
+  const code = given === undefined ? codeFor(releasedWordings, problem) : failureCodes.find((one) => one === given);
   return { ...outcome, problem, cause: problem.replace(/^(.*; )?pgraft-(node|pooler|exporter): /, ''), code };
 }

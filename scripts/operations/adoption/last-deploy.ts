@@ -8,7 +8,7 @@ import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { readRemembered, rememberedSettingsPath } from '../../../cluster/settings/load.js';
 import { statePath } from '../../../cluster/state-path.js';
 import type { Docker } from '../../access/docker.js';
-import { ifMajority, readServerRecords, updateServerRecord, type RecordKind } from '../../access/server-records.js';
+import { ifMajority, updateServerRecord, type RecordKind } from '../../access/server-records.js';
 import { changeRecord, isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { stateRevision } from '../../state/terraform-state.js';
@@ -30,19 +30,10 @@ const idsKept = 8;
 
 /** Call it under the lock, after the folder has caught up and before Terraform begins. */
 export async function markDeploy(prefix: string, docker: Docker): Promise<void> {
-  // a release cannot read a record with ids, and has to go on working if the checks refuse the upgrade
-  if (await isOfRelease(prefix, docker)) return;
   await mark(prefix, docker, async (id, before) => {
     await recordDeployHere(prefix, id);
     return before?.finished;
   });
-}
-
-/** Whether no deploy from here has recorded a version, and no other folder is known to have left an id. */
-async function isOfRelease(prefix: string, docker: Docker): Promise<boolean> {
-  if (readRecord(recordPath(projectDirectory, prefix)).version !== undefined) return false;
-  const records = await ifMajority(readServerRecords(prefix, docker));
-  return records?.get(lastDeployRecord) === undefined;
 }
 
 /**

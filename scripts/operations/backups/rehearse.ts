@@ -103,9 +103,8 @@ async function recordRehearsal(
 ): Promise<void> {
   try {
     const container = await backupServer(live);
-    const { ok, problem, code } = await runIn(live.docker, container, ofNode('rehearsed', backup), { input, deadline });
-    // an older image has no failure on record
-    if (!ok && (input !== '' || code !== 'unsupported')) throw new UserError(problem);
+    const { ok, problem } = await runIn(live.docker, container, ofNode('rehearsed', backup), { input, deadline });
+    if (!ok) throw new UserError(problem);
   } catch (error) {
     report.note(`warning: ${commandName('status')} will not show this result: ${messageOf(error)}`);
   }

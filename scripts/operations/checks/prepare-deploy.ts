@@ -27,7 +27,7 @@ import { trialTitle } from '../shared/step-titles.js';
 import { checkMarker } from './marker-check.js';
 import { pullMarker } from './stack-state.js';
 import { openPendingDeploy, type PendingDeploy } from './pending-deploy.js';
-import { holdUnprotected } from '../protection/protect.js';
+import { hold } from '../protection/protect.js';
 import { closeArchivesToRestore, forgetLostCluster } from '../backups/pending-restore.js';
 import { rules, type RuleName } from './rules.js';
 import { repairLogins, tryStore } from './trial.js';
@@ -38,6 +38,8 @@ import { tryPorts } from '../machines/try-ports.js';
 import { recordVersion, refuseNewerCluster } from '../shared/version.js';
 import { allOf, walkRules, type Rule, type RuleFindings } from './walk-rules.js';
 import type { Tools } from '../shared/tools.js';
+import { findUnheld } from '../../migrations/missing-holders.js';
+import { repairBeforeRoll } from '../../migrations/replication-role.js';
 
 /** Seconds to wait for the first caller to build and try the image. */
 const patience = 3_600;
@@ -99,7 +101,8 @@ async function actBetweenRules(cluster: HookCluster, tools: Tools): Promise<void
   await pass('leaving');
   // an unfinished first deploy has no data, and stays free to be destroyed
   const { firstDeploy } = readRecord(recordPath(projectDirectory, prefix));
-  if (firstDeploy?.finished !== false) await holdUnprotected(cluster, tools);
+  const unheld = firstDeploy?.finished === false ? undefined : await findUnheld(cluster, docker);
+  if (unheld !== undefined) await hold(unheld, [], tools);
   const objects = await deploy.objects();
   await settleUpgrade(prefix, objects, tools);
   await pass('host');
@@ -137,6 +140,8 @@ async function actBetweenRules(cluster: HookCluster, tools: Tools): Promise<void
   if (restore?.acts === true) forgetLostCluster(prefix);
   // after all rules, so that a refused deploy does not lock the former version out
   await recordVersion(cluster, tools);
+  const unrepaired = await repairBeforeRoll(prefix, objects.containers);
+  if (unrepaired !== undefined) report.note(unrepaired);
   // the servers that leave may be the only ones with the newest copies
   if (serverVolumes(prefix, objects).some(({ id }) => !(id in cluster.definitions)))
     await spreadServerRecords(prefix, docker);

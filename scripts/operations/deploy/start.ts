@@ -27,20 +27,18 @@ import { $, required } from '../../lib/shell.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { containersOf, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
-import { withDeployedLive } from '../../access/open.js';
-import { readCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { rebuildDeployedImage } from '../machines/build-image.js';
 import { prepareAndEnter, refuseWhileChanging } from '../entry/enter.js';
 import { expectAnswering, expectFitMachines, expectMarkedMayGo } from '../checks/expect-machines.js';
 import { reconcileAll } from '../reconcile/reconcile.js';
-import { repairRole } from '../reconcile/repairs.js';
 import { catchUpForDeploy } from '../adoption/catch-up.js';
 import { markDeploy } from '../adoption/last-deploy.js';
 import { sweepKilledDeploy } from './sweep-killed.js';
 import { removeLeftovers } from './sweep.js';
 import { onTheirEngines, whyUnreachable } from '../../access/engines.js';
 import { engineFix } from '../../access/docker-errors.js';
+import { refreshSecrets } from '../../access/recover-secrets.js';
 
 export interface StartOptions {
   readonly report: Report;
@@ -138,8 +136,7 @@ async function startClusterLocked(
   beforeDeploy?.();
   await startStopped(await docker.objects(prefix), docker, report);
   await rebuildDeployedImage(cluster, { docker, report });
-  // a replaced server may need the replication role to rejoin
-  await withDeployedLive(settings, async (live) => repairRole(await readCluster(live), live, report));
+  await refreshSecrets(docker, prefix);
   await expectMarkedMayGo(settings, docker);
   await confirm?.(settings, isNewHere);
   await markDeploy(prefix, docker);

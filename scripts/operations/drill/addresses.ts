@@ -3,7 +3,7 @@ import type { Endpoint } from '../../../cluster/endpoints.js';
 import { commandName } from '../../../base/commands.mjs';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
 import type { Engine } from '../../access/engine.js';
-import { compiledWordings } from '../../access/image/released-wordings.js';
+import { compiledWordings } from '../../access/image/compiled-wordings.js';
 import { logInAt, type Session } from '../../access/sql.js';
 import { systemClock, within, type Clock } from '../../lib/clock.js';
 import { codeOf, messageOf } from '../../lib/errors.js';

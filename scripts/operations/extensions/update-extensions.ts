@@ -1,6 +1,6 @@
 /**
  * Updates the extension pgraft in every database, and creates it and pg_stat_statements again where they have an OID of
- * initdb's range, as in clusters and backups of earlier versions. It can be repeated. The cluster works without it, so
+ * initdb's range (migrations/extension-oids.ts). It can be repeated. The cluster works without it, so
  * what it cannot do is a warning, here and in the status.
  */
 import { commandName } from '../../../base/commands.mjs';
@@ -16,8 +16,9 @@ import type { Clock } from '../../lib/clock.js';
 import { codeOf, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { dependentsSentence } from '../../status/extensions.js';
-import { partsSql, type Part } from './parts.js';
-import { preamble, recreateSql, updateSql } from './statements.js';
+import { partsSql, type Part } from '../../migrations/extension-parts.js';
+import { preamble, updateSql } from './statements.js';
+import { recreateSql } from '../../migrations/extension-oids.js';
 
 export interface ExtensionTools {
   readonly survey: (container: string) => Promise<Answer<ExtensionSurvey>>;

@@ -1,35 +1,31 @@
 /** Pauses failover while the primary restarts in place (safety.md R18, R20, R49). */
 import { commandName } from '../../../base/commands.mjs';
 import { UserError } from '../../lib/errors.js';
-import type { PauseNote } from '../../access/pause-record.js';
 import type { Sources } from '../../access/read.js';
-import { canTimePause, hasTimedPause, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { hasTimedPause, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { canTimePause, endUntimedPause, lowersAfterRoll } from '../../migrations/untimed-pause.js';
 
 const deadline = 20_000;
 /** Seconds for the primary's stop and its new container. Its replay does not count: it leads again by then. */
 const pauseLimit = 45;
 
-/** Pauses failover. A pause that the user has set stays theirs to end. */
-export async function pauseFailover({ sql }: Sources, view: ClusterView, note: PauseNote): Promise<void> {
+/** Pauses failover. A pause that the user has set stays theirs to end. @throws UserError */
+export async function pauseFailover({ sql }: Sources, view: ClusterView): Promise<void> {
   const primary = primaryOf(view);
   if (primary === undefined) throw new Error('failover is paused only for a primary');
-  if (canTimePause(view)) return setConfig({ sql }, primary, 'pause_limit', pauseLimit);
-  if (!primary.raft.available || !primary.raft.failoverEnabled) return;
-  // record it first: an unrecorded pause would never be ended
-  await note.write();
-  await setConfig({ sql }, primary, 'failover_enabled', false);
+  if (lowersAfterRoll(view))
+    throw new UserError('a server has an older image, which would never end a pause of failover; deploy first');
+  // otherwise the primary is the only voter, and no other server can take over
+  if (canTimePause(view)) await setConfig({ sql }, primary, 'pause_limit', pauseLimit);
 }
 
-/** Ends a pause that we have set, provided that there is a primary. */
-export async function endPause({ sql }: Pick<Sources, 'sql'>, view: ClusterView, note: PauseNote): Promise<void> {
+/** Ends a pause that a deploy has set, provided that there is a primary. */
+export async function endPause({ sql, docker }: Pick<Sources, 'sql' | 'docker'>, view: ClusterView): Promise<void> {
   const primary = primaryOf(view);
   if (primary === undefined) return;
   if (hasTimedPause(primary)) return setConfig({ sql }, primary, 'pause_limit', 0);
-  // another checkout may have set this pause, or ended ours before the user set one
-  if (primary.raft.available && !primary.raft.failoverEnabled) await note.refresh();
-  if (!note.read()) return;
-  await setConfig({ sql }, primary, 'failover_enabled', true);
-  await note.forget();
+  const enableFailover = async () => setConfig({ sql }, primary, 'failover_enabled', true);
+  await endUntimedPause({ prefix: view.prefix, docker }, primary, enableFailover);
 }
 
 async function setConfig(

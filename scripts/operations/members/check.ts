@@ -1,7 +1,6 @@
 /** Checks a server whose container was just created. The check depends on whether it is a member. */
 import { commandName } from '../../../base/commands.mjs';
 import { debounce, type Clock } from '../../lib/clock.js';
-import type { PauseNote } from '../../access/pause-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { RollingUpdateLock } from '../../lib/rolling-update-lock.js';
@@ -22,7 +21,7 @@ import {
   type SecretsToSend,
 } from '../shared/node-commands.js';
 import { endPause } from '../leader/pause.js';
-import { repairReplicationRole } from './replication-role.js';
+import { repairReplicationRole } from '../../migrations/replication-role.js';
 
 export interface CheckTools {
   readonly docker: Docker;
@@ -37,7 +36,6 @@ export interface CheckTools {
   readonly nodes: SecretsToSend['nodes'];
   /** The lock that its Roll has taken. */
   readonly lock: RollingUpdateLock;
-  readonly pause: PauseNote;
   readonly sql: Sql | undefined;
   /** Settings that need no restart, for a server that does not have them yet. */
   readonly reloadable: string;
@@ -81,7 +79,7 @@ export async function checkNode(node: Checked, tools: CheckTools): Promise<void>
   lock.update(node.id, { what: 'is started', limit: deadlines.answer + deadlines.healthy });
   try {
     const view = await checkHealth(node, tools);
-    if (view !== undefined) await endPause(tools, view, tools.pause);
+    if (view !== undefined) await endPause(tools, view);
   } catch (error) {
     lock.update(node.id, { what: 'was replaced,', failed: messageOf(error) });
     throw error;

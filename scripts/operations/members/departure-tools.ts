@@ -2,7 +2,6 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isAlive } from '../../../base/lock.mjs';
-import { openPauseNote, type PauseNote } from '../../access/pause-record.js';
 import { UserError } from '../../lib/errors.js';
 import { openReport, type Report } from '../../lib/report.js';
 import { ownerOfRun, whyStuck, type LockHolder, type RollingUpdateLock } from '../../lib/rolling-update-lock.js';
@@ -13,7 +12,6 @@ import { expectAgreement } from './expect-agreement.js';
 export interface DepartureTools {
   readonly live: Live;
   readonly lock: RollingUpdateLock;
-  readonly pause: PauseNote;
   readonly report: Report;
   /** The declared cluster. */
   readonly cluster: HookCluster;
@@ -37,10 +35,10 @@ export async function withDepartureTools<T>(
       throw new UserError('the deploy was interrupted, so no further step was begun; deploy again to continue');
   };
   return withLive({ prefix }, async (live) => {
-    const [report, pause] = [openReport(), openPauseNote(prefix)];
+    const report = openReport();
     const declared = cluster.nodes.map(({ container }) => container);
     const agreed = async (replaced?: number) => expectAgreement(live, report, { declared, replaced });
-    return work({ live, lock, pause, report, cluster, expectRun, expectAgreement: agreed, now: () => Date.now() });
+    return work({ live, lock, report, cluster, expectRun, expectAgreement: agreed, now: () => Date.now() });
   });
 }
 

@@ -21,6 +21,7 @@ import {
 import { seeLogs } from '../shared/node-commands.js';
 import { endPause } from '../leader/pause.js';
 import { restartServer, type RestartTools } from './restart-server.js';
+import { copyPauseRecord } from '../../migrations/untimed-pause.js';
 
 type Cluster = Declared & Pick<HookCluster, 'nodes'>;
 
@@ -31,11 +32,11 @@ type Cluster = Declared & Pick<HookCluster, 'nodes'>;
  * @throws UserError naming the server, the setting and the fix
  */
 export async function enforceSettings(cluster: Cluster, tools: RestartTools): Promise<boolean> {
-  const { live, pause } = tools;
-  // an interrupted restart leaves failover paused, or a note that would end the user's next pause
-  await pause.refresh();
+  const { live } = tools;
+  // an interrupted restart leaves failover paused, or a record that would end the user's next pause
+  await copyPauseRecord(live);
   const view = await readCluster(live);
-  if (view !== undefined) await endPause(live, view, pause);
+  if (view !== undefined) await endPause(live, view);
   const servers = await Promise.all(cluster.nodes.map(async (node) => inspect(node, cluster, tools)));
   const waiting = servers.filter(({ settings }) => settings.length > 0);
   const primary = servers.find(({ standby }) => !standby);

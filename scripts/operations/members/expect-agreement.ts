@@ -14,7 +14,7 @@ import { readExistingCluster } from '../../access/read.js';
 import { newestTerm } from '../../access/view.js';
 import { costOfComparison, whyCompared } from '../../verify/comparison.js';
 import { loadOf } from '../../verify/load.js';
-import { mayShareWal } from '../../verify/older-images.js';
+import { mayShareWal } from '../../migrations/older-images.js';
 import { readVerification } from '../../access/verification-record.js';
 import { disagreementsOf, type Verification } from '../../access/verification.js';
 import { detailLines } from '../../verify/summary.js';

@@ -13,6 +13,7 @@ import { problemOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
 import { spareStandby } from '../clients/hold-clients.js';
 import { whyDisksMissing } from '../machines/disk-checks.js';
+import { underEitherName } from '../../migrations/former-commands.js';
 
 /** Clone time grows with the data. */
 const deadlines = { command: 60_000, begun: 300_000, copied: 24 * 3_600_000 };
@@ -74,8 +75,10 @@ export async function reinit(
 }
 
 async function request(container: string, { docker }: Live, inPlace: boolean): Promise<void> {
-  const command = ofNode('copy-anew', ...(inPlace ? ['in-place'] : []));
-  const outcome = await runIn(docker, container, command, { deadline: deadlines.command });
+  const command = ofNode('reinit', ...(inPlace ? ['in-place'] : []));
+  const outcome = await underEitherName(command, async (one) =>
+    runIn(docker, container, one, { deadline: deadlines.command }),
+  );
   if (outcome.ok) return;
   if (inPlace && outcome.code === 'unsupported') {
     throw new UserError(

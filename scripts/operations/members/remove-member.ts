@@ -27,7 +27,7 @@ const fix = `it was not removed and keeps running; fix the cause (${commandName(
 
 /** @throws UserError when the server is still a member, or its group has no majority */
 export async function removeMember(input: InputOf<'leave'>, tools: DepartureTools): Promise<void> {
-  const { live, report, cluster, lock, pause } = tools;
+  const { live, report, cluster, lock } = tools;
   const { node: id, container } = input;
   const view = await readCluster(live);
   // after the loss of all machines, the new servers begin another group from a backup
@@ -51,7 +51,7 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
   const guard = whyLostForGood(voters, lost) ?? majorityGuard(first, declared, cluster);
   if (guard !== undefined) throw new UserError(guard);
   await tools.expectAgreement();
-  await endPause(live, first, pause);
+  await endPause(live, first);
   const node = findNode(first, id);
   if (node !== undefined) await spareStandby(live, node);
   const look = openWatch(live, live.clock);

@@ -1,6 +1,5 @@
 /** Restarts a server in its container, by the rules of a roll (S6, R20). Only one may run at a time. */
 import { commandName } from '../../../base/commands.mjs';
-import type { PauseNote } from '../../access/pause-record.js';
 import { positionOf } from '../../lib/lsn.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
@@ -19,7 +18,6 @@ import { switchover } from '../leader/switchover.js';
 
 export interface RestartTools {
   readonly live: Live;
-  readonly pause: PauseNote;
   readonly report: Report;
 }
 
@@ -37,7 +35,7 @@ const deadline = 180_000;
 /** Returns when the cluster is healthy again. @throws UserError when it is not, before or after */
 export async function restartServer(
   { id, container, settings, lowers }: Restart,
-  { live, pause, report }: RestartTools,
+  { live, report }: RestartTools,
 ): Promise<void> {
   const { docker, clock } = live;
   const watch = openWatch(live, clock);
@@ -67,7 +65,7 @@ export async function restartServer(
       await awaitMigrations(live, { primary, report: nestedReport(progress), isRestart: true, left });
     }
     if (primary.id === id && lowers) {
-      await pauseFailover(live, view, pause);
+      await pauseFailover(live, view);
       await runNodeCommand(container, ['lower'], { docker, fix });
     } else if (primary.id === id && votersOf(view).length > 1) {
       await switchover(live, { report: nestedReport(progress) });
@@ -79,7 +77,7 @@ export async function restartServer(
     if (!isInPlace) await spareStandby(live, node);
     await docker.stop([container]);
     await docker.start([container]);
-    await endPause(live, await waitUntil(`${container} to be healthy`, healthy, wait), pause);
+    await endPause(live, await waitUntil(`${container} to be healthy`, healthy, wait));
   });
 }
 

@@ -11,7 +11,7 @@ import type { Container } from '../../access/docker.js';
 import { noPrimaryPhrase, whyNoPrimary } from '../../status/failover.js';
 import { votersOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
-import { lowersAfterRoll } from '../../status/pause.js';
+import { lowersAfterRoll } from '../../migrations/untimed-pause.js';
 import { openWatch, readCluster } from '../../access/read.js';
 import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
 import { describeHolder, existing, type DepartureTools } from './departure-tools.js';
@@ -116,7 +116,7 @@ class Replacement {
   }
 
   async prepareToStop(): Promise<void> {
-    const { report, live, pause } = this.tools;
+    const { report, live } = this.tools;
     const { node: id, container } = this.input;
     const view = await report.step(`${container} can be stopped`, async (progress) => {
       const stoppable = async () =>
@@ -140,7 +140,7 @@ class Replacement {
       await awaitMigrations(live, { primary, report, isRestart: true, left: 'it was not replaced and keeps running' });
     if (lowers) {
       await report.step(`${container} takes its lowered settings without a switchover`, async () => {
-        await pauseFailover(live, view, pause);
+        await pauseFailover(live, view);
         await runNodeCommand(container, ['lower'], { docker: live.docker, fix });
       });
     } else if (votersOf(view).length > 1) {
@@ -160,7 +160,7 @@ class Replacement {
   }
 
   async #tryToTake(): Promise<ProbeResult<boolean>> {
-    const { lock, live, now, pause, cluster, expectRun } = this.tools;
+    const { lock, live, now, cluster, expectRun } = this.tools;
     const { node: id, container } = this.input;
     expectRun();
     const holder = lock.holder();
@@ -174,7 +174,7 @@ class Replacement {
       return this.#idle(noPrimaryText(view), fix);
     const other = lock.take({ node: id, container, what: 'is about to be replaced' }, deadlines.leaving);
     if (other !== undefined && other.node !== id) return this.#busy(describeHolder(other, container, now()));
-    await endPause(live, view, pause);
+    await endPause(live, view);
     return found(false);
   }
 

@@ -33,23 +33,6 @@ export async function applyProtection(cluster: HookCluster, tools: Tools): Promi
   if (holders.length > 0) await report.step('the data is no longer protected', async () => remove(holders, docker));
 }
 
-/**
- * Holds the volumes of a deployed cluster that has `protectData` and no holder, as after version 0.1.0. Protect comes
- * last, and a deploy that fails before it has already given the resources names that synthesis no longer guards.
- */
-export async function holdUnprotected(cluster: HookCluster, tools: Tools): Promise<void> {
-  if (!cluster.protectData) return;
-  const [{ containers, volumes }, { holders }] = await Promise.all([
-    tools.docker.objects(cluster.prefix),
-    readProtection(cluster.prefix, tools.docker),
-  ]);
-  // the declared image may not be built yet
-  const image = containers[0]?.image;
-  if (holders.length > 0 || image === undefined) return;
-  const nodes = cluster.nodes.filter(({ volume }) => volumes.includes(volume));
-  await hold({ ...cluster, nodes, server: { ...cluster.server, image } }, holders, tools);
-}
-
 /** Lets Terraform delete the volume of a server that has left for good. A declared server keeps its holder. */
 export async function releaseVolume(
   id: number,
@@ -62,7 +45,8 @@ export async function releaseVolume(
   await remove(own, docker);
 }
 
-async function hold(cluster: HookCluster, holders: readonly Holder[], { docker, report }: Tools): Promise<void> {
+/** Starts a holder for each of the cluster's volumes, and then removes the other `holders`. */
+export async function hold(cluster: HookCluster, holders: readonly Holder[], { docker, report }: Tools): Promise<void> {
   const ofBackups = cluster.machines === undefined ? [backupsVolume(cluster.prefix)] : [];
   const volumes = [...cluster.nodes.map(({ volume }) => volume), ...ofBackups];
   const wanted = volumes.map((volume) => ({ volume, ...holderOf(volume, cluster) }));

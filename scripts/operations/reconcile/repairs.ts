@@ -1,13 +1,8 @@
 /** The steps that undo damage and edits by hand, which Terraform cannot see. */
 import { askState } from '../../access/node-state.js';
-import type { Live } from '../../access/open.js';
 import { openWatch } from '../../access/read.js';
 import { copyTls } from '../../access/server-tls.js';
-import type { ClusterView } from '../../access/view.js';
-import { openPauseNote } from '../../access/pause-record.js';
-import type { Report } from '../../lib/report.js';
 import { endPause } from '../leader/pause.js';
-import { repairReplicationRole } from '../members/replication-role.js';
 import { spreadPasswords } from '../shared/spread-passwords.js';
 import { offerSettings, sendSecrets } from '../shared/node-commands.js';
 import type { Run } from '../shared/step.js';
@@ -36,16 +31,10 @@ export async function resendSettings({ cluster: { nodes, reloadable }, docker, r
   await Promise.all(nodes.map(async ({ container }) => offerSettings(container, { docker, reloadable, report })));
 }
 
-export async function repairReplication({ cluster, report, withLive }: Run): Promise<void> {
+/** Failover is still paused if a deploy was killed during the primary's in-place restart and then reverted. */
+export async function resumeFailover({ withLive }: Run): Promise<void> {
   await withLive(async (live) => {
     const view = await openWatch(live, live.clock)();
-    // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted
-    if (view !== undefined) await endPause(live, view, openPauseNote(cluster.prefix));
-    await repairRole(view, live, report);
+    if (view !== undefined) await endPause(live, view);
   });
-}
-
-export async function repairRole(view: ClusterView | undefined, live: Live, report: Report): Promise<void> {
-  const problem = view === undefined ? undefined : await repairReplicationRole(view, live);
-  if (problem !== undefined) report.note(problem);
 }

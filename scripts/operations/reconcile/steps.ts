@@ -5,7 +5,6 @@ import { runningVersion } from '../../access/data-versions.js';
 import { applyCatalog } from '../../catalog/apply.js';
 import { nothingDeclared } from '../../catalog/removed-roles.js';
 import { recordSource } from '../../state/archive-source.js';
-import { openPauseNote } from '../../access/pause-record.js';
 import { readProtection } from '../../access/protection.js';
 import { findTls } from '../../access/server-tls.js';
 import { isPassive } from '../../access/site.js';
@@ -37,7 +36,7 @@ import { recordVersion } from '../shared/version.js';
 import { storeDeclaration } from '../shared/declaration.js';
 import { readRemovedRoles, storeRemovedRoles } from '../shared/removed-roles.js';
 import { awaitServers, configureCompanions } from './health.js';
-import { repairReplication, resendSecrets, resendSettings } from './repairs.js';
+import { resendSecrets, resendSettings, resumeFailover } from './repairs.js';
 import type { Run, Step } from '../shared/step.js';
 import { shareImages } from '../machines/compare-images.js';
 import { removeOldImages } from '../machines/old-images.js';
@@ -80,7 +79,7 @@ export const steps: readonly Step[] = [
   { name: 'backups', hooks: ['join'], beforeDeploy: true, modes: withPrimary, run: backups },
   // Version has it too, for a value that a release has left in the code
   { name: 'begin empty', hooks: ['join', 'version'], modes: withPrimary, run: beginEmpty },
-  { name: 'replication', hooks: [], beforeDeploy: true, modes: withPrimary, run: repairReplication },
+  { name: 'pause', hooks: [], beforeDeploy: true, modes: withPrimary, run: resumeFailover },
   { name: 'tls', hooks: ['join'], modes: withPrimary, run: tls },
   // `site` and `tls` may have changed the CA. A deploy has its own hooks for the credentials volumes
   { name: 'authority', hooks: [], modes: withReader, run: authority },
@@ -207,8 +206,7 @@ async function passwords({ cluster, docker, report }: Run): Promise<void> {
 
 async function restarts(run: Run): Promise<void> {
   const { cluster, report } = run;
-  const pause = openPauseNote(cluster.prefix);
-  if (await run.withLive(async (live) => enforceSettings(cluster, { live, report, pause }))) run.healthy = undefined;
+  if (await run.withLive(async (live) => enforceSettings(cluster, { live, report }))) run.healthy = undefined;
 }
 
 async function extensions(run: Run): Promise<void> {

@@ -1,6 +1,6 @@
 /** The comparison of rows, between servers with this checkout's image and with that of 0.4.0, as during an upgrade. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { queryFunction } from '../../../scripts/verify/query-reader.js';
+import { queryFunction } from '../../../scripts/migrations/query-reader.js';
 import { useCatalogServer } from '../../support/catalog-server.js';
 import { ensureImage } from '../../support/image.js';
 import { releasedImage } from '../../support/released-image.js';

@@ -92,7 +92,7 @@ export const table: readonly Row[] = [
   },
 
   feature(
-    ['scripts/status/*', 'scripts/status.ts', 'scripts/commands/status.ts'],
+    ['scripts/status/*', 'scripts/commands/status.ts'],
     'cluster/start cluster/verdict cluster/terminals cluster/clients faults/running-cluster hosts/operate',
   ),
   feature(

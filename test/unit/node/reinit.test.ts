@@ -51,11 +51,6 @@ describe('pgraft-node reinit', () => {
     expect(node.started()).toBe('new');
   });
 
-  it('also answers to its former name, copy-anew', () => {
-    expect(node.call('main copy-anew', [], { PGRAFT_NODE_ID: '1', PGRAFT_NAME: 'primary' }).status).toBe(0);
-    expect(node.has(request)).toBe(true);
-  });
-
   it('leaves what is here as it is while there is no primary', () => {
     ask();
     node.noPrimary();

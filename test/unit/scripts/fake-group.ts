@@ -1,7 +1,6 @@
 /** An in-memory Raft group whose servers lead, follow, and are added, removed or replaced. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { clusterTopology } from '../../../cluster/topology.js';
-import type { PauseNote } from '../../../scripts/access/pause-record.js';
 import type { LockHolder, RollingUpdateLock } from '../../../scripts/lib/rolling-update-lock.js';
 import type { Container } from '../../../scripts/access/docker.js';
 import type { Live } from '../../../scripts/access/open.js';
@@ -254,15 +253,5 @@ export function fakeLock(): FakeLock {
       log.push(`release ${node}`);
       this.current = undefined;
     },
-  };
-}
-
-export function fakePause(noted = false): PauseNote {
-  let there = noted || undefined;
-  return {
-    read: () => there,
-    refresh: async () => Promise.resolve(),
-    write: async () => Promise.resolve(void (there = true)),
-    forget: async () => Promise.resolve((there = undefined)),
   };
 }

@@ -7,7 +7,7 @@ vi.mock('../../../cluster/hook-input.js', async (original) => ({
   readHookCall: () => ({ cluster: { prefix: 'join-test' } }),
 }));
 vi.mock('../../../scripts/lib/command.js', () => ({ main: async (work: () => Promise<number>) => work() }));
-vi.mock('../../../scripts/state/terraform-state.js', () => ({ backUpState: vi.fn(), forgetFormerState: vi.fn() }));
+vi.mock('../../../scripts/state/terraform-state.js', () => ({ backUpState: vi.fn() }));
 vi.mock('../../../scripts/access/open.js', () => ({ withLive: vi.fn() }));
 vi.mock('../../../scripts/operations/members/bootstrap.js', () => ({ bootstrap }));
 vi.mock('../../../scripts/operations/backups/backup-settings.js', () => ({ sendBackupSettings }));

@@ -7,7 +7,6 @@ const root = join(import.meta.dirname, '..', '..', '..');
 /** The commands as package.json defines them. */
 const programs: Readonly<Record<string, readonly string[]>> = {
   start: ['pgraft_cluster.mjs', 'start'],
-  'scripts/status.ts': ['--import', 'tsx', 'scripts/status.ts'],
   docs: ['--import', 'tsx', 'scripts/docs.ts'],
   pgraft_cluster: ['pgraft_cluster.mjs'],
   bench: ['--import', 'tsx', 'bench/run.ts'],

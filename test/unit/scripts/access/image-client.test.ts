@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { readFollowFacts } from '../../../../scripts/access/follow-facts.js';
-import { answerOf, ofNode, ofPooler } from '../../../../scripts/access/image/client.js';
-import { followWordings, releasedWordings } from '../../../../scripts/access/image/released-wordings.js';
+import { answerOf, failureCodes, ofNode, ofPooler } from '../../../../scripts/access/image/client.js';
+import { followWordings } from '../../../../scripts/migrations/wordings.js';
 import { outcomeOf } from '../../../../scripts/lib/shell.js';
 import { NodeShell } from '../../node/node-shell.js';
 
@@ -20,10 +20,10 @@ const answerTo = (stderr: string) =>
   answerOf(outcomeOf({ exitCode: 1, signal: null, stdout: '', stderr, duration: 0 }, 'it', 1_000));
 
 it.each([
-  [/fail_as ([a-z-]+) /g, releasedWordings],
-  [/facts\[code\]='([a-z-]+)'/g, followWordings],
+  [/fail_as ([a-z-]+) /g, failureCodes],
+  [/facts\[code\]='([a-z-]+)'/g, Object.keys(followWordings)],
 ])('the images give with %s the codes that the client knows, and no others', (pattern, known) => {
-  expect(new Set([...sources.matchAll(pattern)].map(([, code]) => code))).toEqual(new Set(Object.keys(known)));
+  expect(new Set([...sources.matchAll(pattern)].map(([, code]) => code))).toEqual(new Set(known));
 });
 
 it.each([

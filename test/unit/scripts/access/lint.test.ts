@@ -55,6 +55,7 @@ describe('the lint rule of the order of the folders', () => {
     ['scripts/access/example.ts', "import type { Health } from '../status/health.js';"],
     ['scripts/plan/example.ts', "export { steps } from '../operations/reconcile/steps.js';"],
     ['scripts/operations/tls/example.ts', "await import('../../commands/start.js');"],
+    ['scripts/migrations/example.ts', "import { steps } from '../operations/reconcile/steps.js';"],
     ['scripts/new/example.ts', 'export {};'],
   ])('forbids in %s: %s', async (file, code) => {
     expect(await findings(file, code)).toEqual(['folders/order']);
@@ -68,6 +69,10 @@ describe('the lint rule of the order of the folders', () => {
     ['example.ts', 'export {};'],
   ])('forbids in scripts/operations/%s: %s', async (file, code) => {
     expect(await findings(`scripts/operations/${file}`, code)).toEqual(['folders/floors']);
+  });
+
+  it('allows the migrations in a lower folder', async () => {
+    expect(await findings('scripts/access/example.ts', "import '../migrations/wordings.js';")).toEqual([]);
   });
 
   it('allows a lower folder, the own one, and what is outside scripts/', async () => {

@@ -56,7 +56,6 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
   ['status', [`postgres://app:${long}@db`], '"postgres://app:(hidden)@db": too many arguments'],
   ['status', ['--password=hunter2'], "unknown option '--password=(hidden)'"],
   ['rotate-key', ['--force'], "unknown option '--force'"],
-  ['scripts/status.ts', ['--bogus'], "unknown option '--bogus'"],
   ['docs', ['--bogus'], "unknown option '--bogus'"],
   ['bench', ['--runs', '0'], "argument '0' is invalid. it must be a number from 1 to 999"],
   ['bench', ['no-such-benchmark'], 'no-such-benchmark'],

@@ -1,12 +1,10 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { programVersion } from '../../../../../base/version.mjs';
-import { readRecord, recordPath } from '../../../../../cluster/cluster-record.js';
 import { rememberedSettingsPath } from '../../../../../cluster/settings/load.js';
 import { lockInfoPath, statePath } from '../../../../../cluster/state-path.js';
 import * as records from '../../../../../scripts/access/server-records.js';
 import { changeRecord, rememberSettings } from '../../../../../scripts/state/deploy-record.js';
-import { openPauseNote } from '../../../../../scripts/access/pause-record.js';
 import { clusterDirectory, projectDirectory, writePrivateFile } from '../../../../../scripts/lib/paths.js';
 import { lineReport } from '../../../../../scripts/lib/report.js';
 import { markDeploy, markFinished } from '../../../../../scripts/operations/adoption/last-deploy.js';
@@ -131,14 +129,6 @@ describe('a folder that is behind', () => {
 });
 
 describe('the folder of a cluster of a release', () => {
-  it('stays readable for that release until the checks of an upgrade have passed', async () => {
-    changeRecord(prefix, { version: undefined, unmanaged: [] });
-    await markDeploy(prefix, docker);
-    expect(readRecord(recordPath(projectDirectory, prefix))).toEqual({ unmanaged: [] });
-    await markFinished(prefix, 'hash', docker);
-    expect(await kind()).toBe('last');
-  });
-
   it('is behind if its state lacks a container, unless a deploy was killed here', async () => {
     expect(await kind()).toBe('unknown');
     writeState(10, ['network-id']);
@@ -179,19 +169,5 @@ describe('settings.json', () => {
     });
     rememberSettings(prefix, { nodes: 1, postgresPort: 6000, postgresRelease: here });
     expect(await taken()).toEqual({ nodes: 5, postgresRelease: kept });
-  });
-});
-
-describe('the note of a pause', () => {
-  const note = openPauseNote(prefix);
-  const refreshed = async () => note.refresh().then(() => note.read());
-
-  it('follows the servers, and the folder only where they have none', async () => {
-    changeRecord(prefix, { failoverPaused: true });
-    expect(await refreshed()).toBe(true);
-    await elsewhere(async () => note.forget());
-    expect(await refreshed()).toBeUndefined();
-    await elsewhere(async () => note.write());
-    expect(await refreshed()).toBe(true);
   });
 });

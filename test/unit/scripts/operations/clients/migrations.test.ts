@@ -8,7 +8,7 @@ import { preferPrimary } from '../../../../../scripts/operations/leader/prefer.j
 import { switchover } from '../../../../../scripts/operations/leader/switchover.js';
 import { restartServer } from '../../../../../scripts/operations/members/restart-server.js';
 import { prepareReplacement } from '../../../../../scripts/operations/members/roll.js';
-import { declared, FakeGroup, fakeLock, fakePause } from '../../fake-group.js';
+import { declared, FakeGroup, fakeLock } from '../../fake-group.js';
 import { silentReport } from '../../fakes.js';
 
 const who = 'app (liquibase) changes the schema';
@@ -44,7 +44,7 @@ async function roll({ group, live, report }: Migrating, limits: Record<string, s
   await prepareReplacement(
     { hook: 'roll', ...about, present: 'yes', containerId: 'id-1' },
     {
-      ...{ live, report, lock: fakeLock(), pause: fakePause(), now: () => Date.now(), expectRun: () => undefined },
+      ...{ live, report, lock: fakeLock(), now: () => Date.now(), expectRun: () => undefined },
       cluster: declared(group.servers.length, { limits }, 'new'),
       expectAgreement: async () => Promise.resolve(),
     },
@@ -53,7 +53,7 @@ async function roll({ group, live, report }: Migrating, limits: Record<string, s
 
 async function restart({ live, report }: Migrating, lowers = false): Promise<void> {
   const server = { id: 1, container: 'pgraft-primary', settings: ['x'], lowers };
-  await restartServer(server, { live, report, pause: fakePause() });
+  await restartServer(server, { live, report });
 }
 
 describe('a migration that does not end', () => {

@@ -3,8 +3,8 @@ import { generateSecrets, type Secrets } from '../../../../../scripts/state/secr
 import { checkNode, membershipOf } from '../../../../../scripts/operations/members/check.js';
 import type { NodeState } from '../../../../../scripts/access/node-state.js';
 import type { Sql } from '../../../../../scripts/access/sql.js';
-import type { ClusterView } from '../../../../../scripts/access/view.js';
-import { fakeLock, fakePause } from '../../fake-group.js';
+import type { ClusterView, NodeView } from '../../../../../scripts/access/view.js';
+import { fakeLock } from '../../fake-group.js';
 import {
   container,
   fakeClock,
@@ -39,7 +39,6 @@ describe('checkNode', () => {
   const nodes = [{ id: 1, name: 'primary', raftAddress: 'pgraft-primary:7001' }];
   let told: string[] = [];
   let lock = fakeLock();
-  let pause = fakePause();
   let reloadable = '';
   let asked: string[] = [];
   const sql: Sql = {
@@ -53,7 +52,6 @@ describe('checkNode', () => {
     told = [];
     asked = [];
     lock = fakeLock();
-    pause = fakePause();
     reloadable = '';
   });
 
@@ -68,7 +66,6 @@ describe('checkNode', () => {
       ...has,
       nodes,
       lock,
-      pause,
       sql,
       reloadable,
       docker: fakeDocker([container(2)], (_, [, command = ''], input) => {
@@ -191,10 +188,9 @@ describe('checkNode', () => {
   });
 
   it('enables failover again that was paused for its replacement', async () => {
-    await pause.write();
-    await check(member, [healthyView(3)]);
-    expect(asked).toEqual(["select pgraft_set_config('failover_enabled', $1) true"]);
-    expect(pause.read()).toBeUndefined();
+    const raft = { ...healthyView(3).nodes[0]?.raft, failoverEnabled: false, pauseLimit: 45 } as NodeView['raft'];
+    await check(member, [withNode(healthyView(3), 1, { raft })]);
+    expect(asked).toEqual(["select pgraft_set_config('pause_limit', $1) 0"]);
   });
 
   it('first sends reloadable settings to a server without data', async () => {

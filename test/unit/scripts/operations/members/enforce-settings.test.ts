@@ -3,7 +3,6 @@ import type { Outcome } from '../../../../../scripts/lib/shell.js';
 import { enforceSettings } from '../../../../../scripts/operations/members/enforce-settings.js';
 import type { ServerFacts } from '../../../../../scripts/access/server-facts.js';
 import { fakeLive } from '../../fake-cluster.js';
-import { fakePause } from '../../fake-group.js';
 import { failed, ok, silentReport } from '../../fakes.js';
 import { alterSystemFile, declare, entry, facts, reloadableFile, running } from '../server-facts.js';
 
@@ -24,7 +23,7 @@ async function enforce(postgresSettings: object, before: Outcome, after = before
       return opened.docker.exec(container, command, options);
     },
   };
-  const tools = { live: { ...opened, docker }, pause: fakePause(), report: silentReport() };
+  const tools = { live: { ...opened, docker }, report: silentReport() };
   await enforceSettings(declare({ nodes: 1, postgresSettings }), tools);
   return done;
 }

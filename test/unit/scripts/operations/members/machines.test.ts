@@ -15,7 +15,7 @@ import { prepareReplacement } from '../../../../../scripts/operations/members/ro
 import { sendSecrets } from '../../../../../scripts/operations/shared/node-commands.js';
 import { readExistingCluster } from '../../../../../scripts/access/read.js';
 import { fakeCluster } from '../../fake-cluster.js';
-import { FakeGroup, fakeLock, fakePause } from '../../fake-group.js';
+import { FakeGroup, fakeLock } from '../../fake-group.js';
 import { declaredOn, machinesIn, three, viewOn, withSilentMachine, type States } from '../../fake-machines.js';
 import { failed, fakeClock, silentReport } from '../../fakes.js';
 
@@ -35,7 +35,6 @@ function toolsOn(
   return {
     live: { ...rest, docker: { ...docker, objects } },
     lock: fakeLock(),
-    pause: fakePause(),
     report: silentReport(),
     cluster: declaredOn(states, {}, definition),
     expectRun: () => undefined,

@@ -7,7 +7,7 @@ import {
   whyNotRemovable,
 } from '../../../../../scripts/operations/members/remove-member-plan.js';
 import { removeMember } from '../../../../../scripts/operations/members/remove-member.js';
-import { declared, FakeGroup, fakeLock, fakePause } from '../../fake-group.js';
+import { declared, FakeGroup, fakeLock } from '../../fake-group.js';
 import { healthyView, silentReport, withNode } from '../../fakes.js';
 
 const down = {
@@ -99,7 +99,6 @@ describe('removeMember', () => {
     const tools: DepartureTools = {
       live: group.live,
       lock,
-      pause: fakePause(),
       report: silentReport(),
       cluster: declared(to),
       expectRun: () => undefined,
@@ -263,9 +262,8 @@ describe('removeMember', () => {
   it('enables failover again that a killed run of ours left paused', async () => {
     const group = new FakeGroup(3);
     group.failoverEnabled = false;
-    const pause = fakePause(true);
-    await leaving(group, 3, 2, { pause }).work();
-    expect(group.done).toEqual(['failover true', 'remove 3']);
-    expect(pause.read()).toBeUndefined();
+    group.pauseLimit = 45;
+    await leaving(group, 3, 2).work();
+    expect(group.done).toEqual(['pause 0', 'remove 3']);
   });
 });

@@ -9,7 +9,7 @@ import {
   whyNotStoppable,
 } from '../../../../../scripts/operations/members/roll-plan.js';
 import { prepareReplacement } from '../../../../../scripts/operations/members/roll.js';
-import { declared, FakeGroup, fakeLock, fakePause, type FakeLock } from '../../fake-group.js';
+import { declared, FakeGroup, fakeLock, type FakeLock } from '../../fake-group.js';
 import { healthyView, silentReport, withNode } from '../../fakes.js';
 
 const down = {
@@ -110,7 +110,6 @@ describe('prepareReplacement', () => {
     const tools: DepartureTools = {
       live: group.live,
       lock,
-      pause: fakePause(),
       report: silentReport(),
       cluster: declared(group.servers.length, {}, 'new'),
       expectRun: () => undefined,
@@ -285,10 +284,9 @@ describe('prepareReplacement', () => {
   it('with a lowered setting is the primary first, in place, with failover paused (R20)', async () => {
     const group = new FakeGroup(3);
     const lock = fakeLock();
-    const pause = fakePause();
     const cluster = declared(3, { limits: { max_connections: '50' } }, 'new');
     const one = async (id: number) => {
-      await rolling(group, id, { lock, pause, cluster }).work();
+      await rolling(group, id, { lock, cluster }).work();
       replace(group, id);
       if (id === 1) group.limits = { ...group.limits, max_connections: 50 };
       group.done.push(`replaced ${id}`);
@@ -298,7 +296,6 @@ describe('prepareReplacement', () => {
     expect(group.done.slice(0, 3)).toEqual(['pause 45', 'primary lower', 'replaced 1']);
     // the next hook enables failover if Check has not
     expect(group.done.slice(3)).toEqual(['pause 0', 'replaced 2', 'replaced 3']);
-    expect(pause.read()).toBeUndefined();
   });
 
   it('with a lowered setting is a standby first, where the servers could not end a pause (R49)', async () => {
@@ -313,11 +310,10 @@ describe('prepareReplacement', () => {
   it('leaves a pause alone that somebody else has made', async () => {
     const group = new FakeGroup(1);
     group.failoverEnabled = false;
-    const pause = fakePause();
     const cluster = declared(1, { limits: { max_connections: '50' } }, 'new');
-    await rolling(group, 1, { pause, cluster }).work();
-    expect(group.done).toEqual(['primary lower']);
-    expect(pause.read()).toBeUndefined();
+    await rolling(group, 1, { cluster }).work();
+    // the first command reads the servers' records, which have no such pause
+    expect(group.done).toEqual(['primary -c', 'primary lower']);
   });
 
   it.each([1, 3])('raises and lowers at once on a single server, in a deploy that declares %i', async (servers) => {

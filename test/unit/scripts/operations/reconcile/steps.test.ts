@@ -27,7 +27,6 @@ describe('a step follows what it depends on', () => {
     ['version', 'declaration', 'an older program must be refused before it stores anything'],
     ['secrets', 'servers', 'an emptied server clones only with its secrets'],
     ['settings', 'restarts', 'a restart brings into force what was sent'],
-    ['replication', 'servers', 'a standby that is locked out never streams'],
     ['tls', 'servers', 'a server without its certificate reaches no other'],
     ['site', 'servers', 'a server that missed a promotion is no member'],
     ['records', 'backups', 'the sealed key has what the data needs'],
@@ -97,7 +96,7 @@ describe('a hook runs its own steps', () => {
   it('and a cluster that needs a deploy gets only what that deploy may need', async () => {
     const pass = async ({ world, east }: TwoSites) =>
       world.command(east, async () => reconcileBeforeDeploy(east.declaration, world));
-    expect(await stepsOf(pass)).toEqual(['secrets', 'backups', 'replication', 'architecture']);
+    expect(await stepsOf(pass)).toEqual(['secrets', 'backups', 'pause', 'architecture']);
   });
 });
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { repairReplicationRole } from '../../../../../scripts/operations/members/replication-role.js';
-import { mayChange, shared, withOneReading } from '../../../../../scripts/lib/one-reading.js';
-import { matchesPassword, verifierOf } from '../../../../../scripts/lib/verifier.js';
-import { healthyView, withNode } from '../../fakes.js';
+import { repairReplicationRole } from '../../../../scripts/migrations/replication-role.js';
+import { mayChange, shared, withOneReading } from '../../../../scripts/lib/one-reading.js';
+import { matchesPassword, verifierOf } from '../../../../scripts/lib/verifier.js';
+import { healthyView, withNode } from '../fakes.js';
 
 /** From RFC 7677, whose password is `pencil`. */
 const known =

@@ -1,17 +1,21 @@
 /**
- * Reads rows with queries, while a server has the image of 0.4.0 or earlier and so cannot use scan-reader.ts. The deploy
- * that replaces such a server may have to compare the servers first.
+ * Reads rows with queries, while a server has the image of 0.4.0 or earlier and so cannot use verify/scan-reader.ts. The
+ * deploy that replaces such a server may have to compare the servers first.
  *
  * Planning a query calls the immutable functions in the table's index expressions, and those are the table owner's code.
  * So the queries run in a function, as a role that can only read, which SECURITY DEFINER keeps the code from leaving. The
  * query's subtransaction is always rolled back, and with it any setting that the code has changed.
  */
 import * as z from 'zod';
-import type { Range } from './blocks.js';
-import type { Database, Relation } from './catalog.js';
-import type { Installation, Query } from './installation.js';
-import type { Reader } from './reader.js';
-import type { Server } from './replay.js';
+import type { Range } from '../verify/blocks.js';
+import type { Database, Relation } from '../verify/catalog.js';
+import type { Installation, Query } from '../verify/installation.js';
+import type { Reader } from '../verify/reader.js';
+import type { Server } from '../verify/replay.js';
+
+/** What a verification says of itself if it has used this reader. */
+export const queryLimit =
+  "a server has the image of 0.4.0 or earlier, so the comparison of rows cannot keep a table owner's functions from reading everything";
 
 const name = 'pg_catalog.pgraft_verify_read';
 const signature = `${name}(text, text, oid, tid[], tid[])`;

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { projectDirectory } from '../../../../scripts/lib/paths.js';
-import { mayDiffer, mayShareWal } from '../../../../scripts/verify/older-images.js';
+import { mayDiffer, mayShareWal } from '../../../../scripts/migrations/older-images.js';
 
 const dockerfile = readFileSync(join(projectDirectory, 'images/server/Dockerfile'), 'utf8');
 const today = { rewind: /^ +pgraft\.rewind="(.+)"/m.exec(dockerfile)?.[1] ?? 'recovers-first' };

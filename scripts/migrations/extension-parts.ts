@@ -1,6 +1,6 @@
 /** Describes an extension by everything that a user may have changed, and that DROP EXTENSION loses. */
-import { dependentsSql } from '../../access/outdated-extensions.js';
-import { escapeIdentifier, escapeLiteral } from '../../access/sql.js';
+import { dependentsSql } from '../access/outdated-extensions.js';
+import { escapeIdentifier, escapeLiteral } from '../access/sql.js';
 
 /** Roles are quoted for SQL. */
 export interface Grant {

@@ -1,17 +1,21 @@
 /**
  * Repairs the password and privileges of pgraft_replication, the role with which servers log in to each other. A
- * current primary does this itself. An older one does not, and upgraded standbys must reach it during an upgrade.
+ * primary of 0.1.0 does not do this itself, and the standbys that a deploy has replaced must reach it.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf } from '../../lib/errors.js';
-import { onlyReading } from '../../lib/one-reading.js';
-import { programDirectory } from '../../lib/paths.js';
-import type { Secrets } from '../../state/secrets.js';
-import { matchesPassword, verifierOf } from '../../lib/verifier.js';
-import type { Sql } from '../../access/sql.js';
-import { primaryOf, type ClusterView } from '../../access/view.js';
-import { passwordSql } from '../../catalog/statements.js';
+import { messageOf } from '../lib/errors.js';
+import { onlyReading } from '../lib/one-reading.js';
+import { programDirectory } from '../lib/paths.js';
+import type { Secrets } from '../state/secrets.js';
+import { matchesPassword, verifierOf } from '../lib/verifier.js';
+import type { Sql } from '../access/sql.js';
+import { primaryOf, type ClusterView } from '../access/view.js';
+import { passwordSql } from '../catalog/statements.js';
+import type { Container } from '../access/docker.js';
+import { withLive } from '../access/open.js';
+import { readCluster } from '../access/read.js';
+import { mayLackRoleRepair } from './older-images.js';
 
 const deadline = 10_000;
 const role = 'pgraft_replication';
@@ -19,6 +23,15 @@ const role = 'pgraft_replication';
 export interface ReplicationRoleTools {
   readonly sql: Sql | undefined;
   readonly secrets: Pick<Secrets, 'replication_password'> | undefined;
+}
+
+/** Call it before a roll, which waits for healthy standbys and compares them. @returns why the repair failed */
+export async function repairBeforeRoll(prefix: string, containers: readonly Container[]): Promise<string | undefined> {
+  if (!mayLackRoleRepair(containers)) return undefined;
+  return withLive({ prefix }, async (live) => {
+    const view = await readCluster(live);
+    return view && repairReplicationRole(view, live);
+  });
 }
 
 /** Does nothing when no server accepts writes. @returns why the repair failed; otherwise undefined */

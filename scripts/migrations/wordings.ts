@@ -1,7 +1,6 @@
 /** The images up to 0.2.0 give no codes. These words of theirs stand for one, and never change. Pure. */
 
 export const releasedWordings = {
-  /** The image is older than the sub-command, or than one of its arguments. */
   unsupported: /unknown command|unknown secret|arguments given instead of 0/,
   'no-backups': /has no backup settings/,
   'backup-running': /another one is being made/,
@@ -15,7 +14,7 @@ export const releasedWordings = {
 /** For the problem of a server that follows an archive. */
 export const followWordings = { 'bad-segment': /^WAL segment/, 'store-unread': /^the archive / } as const;
 
-/** For the message of `pgraft-node state`, in these phases. Only the first release gives no `reason`. */
+/** For the message of `pgraft-node state`, in these phases. Only 0.1.0 gives no `reason`. */
 export const reasonWordings = [
   { reason: 'replaying', says: /^replays its WAL/, phases: ['starting'] },
   { reason: 'crashing', says: /^PostgreSQL ended with status/, phases: ['starting'] },
@@ -23,15 +22,10 @@ export const reasonWordings = [
   { reason: 'searching', says: /\b(looks|waits) for (the|a) confirmed primary\b/, phases: ['rejoining', 'waiting'] },
 ] as const;
 
-/** The programs in C give no codes in today's images either. */
-export const compiledWordings = {
-  /** The error of a login at the session address (images/pooler/relay/admission.c). */
-  'outside-allow-from': /is outside the cluster's allowFrom$/,
-  /** The message of pgraft_get_cluster_status() (PGRAFT_REPORTS_MESSAGE). */
-  'awaits-reports': /^replay waits for a query/,
-  /** The error of pgraft's functions in a server that has not loaded it (server/shared.c). */
-  'not-loaded': /^pgraft is not running in this server/,
-} as const;
+export function reasonFor({ phase, message }: { readonly phase: string; readonly message: string }) {
+  const fits = reasonWordings.filter(({ phases }) => phases?.some((one) => one === phase) ?? true);
+  return fits.find(({ says }) => says.test(message))?.reason ?? '';
+}
 
 export function codeFor<Code extends string>(wordings: Record<Code, RegExp>, message: string): Code | undefined {
   return (Object.keys(wordings) as Code[]).find((code) => wordings[code].test(message));
