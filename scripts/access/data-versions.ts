@@ -4,8 +4,9 @@ import { versionOfImage } from '../../cluster/image-tag.js';
 import { newestVersion, oldestVersion } from '../../cluster/postgres-version.js';
 import { volumeName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
-import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
-import { attempt, readVolume, serverVolumes, type ServerVolume } from './server-volumes.js';
+import type { ClusterObjects, Docker } from './docker.js';
+import { observe, type Observation, type ObservedServer } from './observation.js';
+import { serverVolumes, type ServerVolume } from './server-volumes.js';
 
 export interface DataVersion extends Pick<ServerVolume, 'id' | 'volume'> {
   /** Undefined if it has no data, or cannot be read. */
@@ -22,23 +23,29 @@ export function hasNewerImage({ containers }: Pick<ClusterObjects, 'containers'>
   return containers.some(({ image = '' }) => versionOfImage(image) !== oldestVersion);
 }
 
-/** Every volume, also of stopped servers and of machines that do not answer. One that is marked lost has none. */
+/** dataVersionsIn() for a caller without an observation. */
 export async function readDataVersions(
   prefix: string,
   objects: ClusterObjects,
   docker: Docker,
   image?: string,
 ): Promise<DataVersion[]> {
+  return dataVersionsIn(await observe(prefix, docker, { parts: ['dataVersion'], objects, image }));
+}
+
+/** Every volume, also of stopped servers and of machines that do not answer. One that is marked lost has none. Pure. */
+export function dataVersionsIn({ prefix, objects, servers }: Observation<'dataVersion'>): DataVersion[] {
   const silent = withoutLost(objects.machines).flatMap(({ id, problem }) =>
     problem === undefined ? [] : [{ id, volume: volumeName(prefix, id), version: undefined, problem }],
   );
-  const read = serverVolumes(prefix, objects, image).map(async (server) => readOne(server, docker));
-  return [...(await Promise.all(read)), ...silent];
+  return [...servers.map(dataVersionOf), ...silent];
 }
 
-async function readOne(server: ServerVolume, docker: Docker): Promise<DataVersion> {
-  const { id, volume } = server;
-  const outcome = await attempt(readVolume(server, 'dataVersion', docker));
+function dataVersionOf({
+  id,
+  volume,
+  fromVolume: { dataVersion: outcome },
+}: ObservedServer<'dataVersion'>): DataVersion {
   if (!outcome.ok) return { id, volume, version: undefined, problem: outcome.problem };
   const lines = outcome.stdout.split('\n');
   if (lines.includes('new')) return { id, volume, version: newestVersion };
@@ -53,9 +60,14 @@ export function newestOf(servers: readonly DataVersion[]): number | undefined {
   return versions.length === 0 ? undefined : Math.max(...versions);
 }
 
-/** The version of a cluster's data; undefined if it has none. @throws UserError if no volume tells */
+/** dataVersionIn() for a caller without an observation. */
 export async function readDataVersion(prefix: string, docker: Docker): Promise<number | undefined> {
-  const servers = await readDataVersions(prefix, await answeringObjects(prefix, docker), docker);
+  return dataVersionIn(await observe(prefix, docker, { parts: ['dataVersion'] }));
+}
+
+/** The version of a cluster's data; undefined if it has none. Pure. @throws UserError if no volume tells */
+export function dataVersionIn(seen: Observation<'dataVersion'>): number | undefined {
+  const servers = dataVersionsIn(seen);
   const [version, unread] = [newestOf(servers), servers.find(({ problem }) => problem !== undefined)];
   if (version !== undefined || unread === undefined) return version;
   throw new UserError(

@@ -27,7 +27,7 @@ export function isUnanswered({ failure, timedOut }: DockerOutcome): boolean {
 }
 
 /** The engine says that a volume's disk or folder is not there. */
-export function isMountFailure({ problem }: DockerOutcome): boolean {
+export function isMountFailure({ problem }: Pick<DockerOutcome, 'problem'>): boolean {
   return /error while mounting volume|failed to mount local volume/.test(problem);
 }
 

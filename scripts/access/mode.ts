@@ -6,10 +6,10 @@ import { majority } from '../../cluster/quorum.js';
 import { SettingsError } from '../../cluster/settings/checks.js';
 import { projectDirectory } from '../lib/paths.js';
 import { declarationRecord } from './declaration-record.js';
-import { answeringObjects, type Docker } from './docker.js';
+import type { Docker } from './docker.js';
 import type { Mark } from './image/volume-reading.js';
-import { ifMajority, readServerRecords, type RecordReading } from './server-records.js';
-import { serverVolumes } from './server-volumes.js';
+import type { Observation } from './observation.js';
+import { observeRecords, recordsIfKnown, type RecordReading } from './server-records.js';
 import { siteIn, type Site } from './site.js';
 
 export const modes = [
@@ -66,13 +66,18 @@ export interface ModeReading {
   readonly site: Site;
 }
 
-/** It costs one reading of the records. @throws UnreachableError if no engine answers; UserError for a newer record */
+/** modeIn() for a caller without an observation. @throws UnreachableError if no engine answers; as modeIn() */
 export async function readMode(prefix: string, docker: Docker, reading: RecordReading = {}): Promise<ModeReading> {
-  const objects = reading.objects ?? (await answeringObjects(prefix, docker));
-  const found = await ifMajority(readServerRecords(prefix, docker, { ...reading, objects }));
+  return modeIn(await observeRecords(prefix, docker, reading));
+}
+
+/** It also reads this checkout's cluster.json. @throws UserError for a newer record */
+export function modeIn(seen: Observation<'records'>): ModeReading {
+  const { prefix, objects } = seen;
+  const found = recordsIfKnown(seen);
   const silent = withoutLost(objects.machines).filter(({ problem }) => problem !== undefined);
   const servers = [
-    ...serverVolumes(prefix, objects).map(({ id, container }) => ({
+    ...seen.servers.map(({ id, container }) => ({
       votes: container?.reportReplica !== true,
       marks: found?.marksOf(id) ?? [],
     })),

@@ -5,6 +5,7 @@ import type { Docker } from './docker.js';
 import { readFollowFacts, type FollowFacts } from './follow-facts.js';
 import { ofNode, runIn } from './image/client.js';
 import { reasonFor } from '../migrations/wordings.js';
+import { answersIn, type Observation } from './observation.js';
 
 const schema = z.object({
   data: z.enum(['none', 'present']),
@@ -52,9 +53,14 @@ export type NodeAnswer =
  * @throws UserError only when Docker itself does not answer
  */
 export async function askState(docker: Docker, container: string, deadline = 30_000): Promise<NodeAnswer> {
-  const outcome = await runIn(docker, container, ofNode('state'), { deadline });
-  if (!outcome.ok) return { asked: false, problem: outcome.problem };
-  return readState(outcome.stdout);
+  const { ok, stdout, problem } = await runIn(docker, container, ofNode('state'), { deadline });
+  return ok ? readState(stdout) : { asked: false, problem };
+}
+
+/** askState() of an observation. Pure. */
+export function stateIn(seen: Observation<'state'>, container: string): NodeAnswer {
+  const [answer] = answersIn(seen, 'state', [container]);
+  return answer?.ok === true ? readState(answer.stdout) : { asked: false, problem: answer?.problem ?? '' };
 }
 
 /** Parses `key=value` lines, ignoring unknown keys. */

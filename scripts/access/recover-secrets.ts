@@ -6,10 +6,9 @@ import { systemClock, type Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
 import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../state/secrets.js';
 import { chooseSecrets, SecretsLostError, type ChosenSecrets } from './choose-secrets.js';
-import { answeringObjects, type Docker } from './docker.js';
+import type { Docker } from './docker.js';
 import { parseHeld, type HeldSecrets } from './held-secrets.js';
-import { readPart } from './image/volume-reading.js';
-import { readVolume, serverVolumes } from './server-volumes.js';
+import { answersIn, observe, withVolume, type Observation } from './observation.js';
 
 export interface Patience {
   /** Milliseconds for each command in a container. */
@@ -22,10 +21,12 @@ export interface Patience {
   readonly volumes?: 'silent' | 'all';
   /** For those containers, beside the servers' images. */
   readonly image?: string;
+  /** Spares the request if every running server has given its secrets in it, with the verifiers. @default - none */
+  readonly seen?: Observation<'secrets'> | undefined;
 }
 
 /** A deploy must not fail half-way because the machine is busy. */
-const ofDeploy: Patience = { deadline: 60_000, retryFor: 180_000, volumes: 'silent' };
+export const ofDeploy: Patience = { deadline: 60_000, retryFor: 180_000, volumes: 'silent' };
 /** On a busy machine, `docker exec` alone takes seconds. */
 export const ofCommand: Patience = { deadline: 10_000 };
 
@@ -44,9 +45,9 @@ export async function recoverFromServers(
   clock: Clock = systemClock,
 ): Promise<ChosenSecrets | undefined> {
   const until = clock.now() + (patience.retryFor ?? 0);
-  for (;;) {
+  for (let { seen } = patience; ; seen = undefined) {
     try {
-      return await askServers(docker, prefix, patience);
+      return await askServers(docker, prefix, { ...patience, seen });
     } catch (error) {
       if (!(error instanceof SecretsUnansweredError) || clock.now() >= until) throw error;
       await clock.sleep(1_000);
@@ -56,36 +57,27 @@ export async function recoverFromServers(
 
 async function askServers(docker: Docker, prefix: string, patience: Patience) {
   const { deadline, withVerifiers = true, volumes, image } = patience;
-  const objects = await answeringObjects(prefix, docker);
-  const { containers, machines = [] } = objects;
-  const doubts = withoutLost(machines).flatMap(({ problem }) => problem ?? []);
-  const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-  const options = { deadline, withVerifiers };
-  const outcomes = await Promise.all(
-    running.map(async (container) => ({ container, ...(await readPart(docker, container, 'secrets', options)) })),
-  );
-  const held = outcomes.flatMap(({ container, ok, stdout }) => (ok ? [parseHeld(container, stdout)] : []));
-  const hasAnswered = (name: string) => held.some(({ container }) => container === name);
-  const failed = outcomes.filter(({ ok, failure }) => !ok && failure !== 'absent' && failure !== 'stopped');
+  const asking = {
+    parts: ['secrets'],
+    onlyRunning: true,
+    deadline,
+    verifiersWait: withVerifiers ? 5 : 0,
+    image,
+  } as const;
+  const seen =
+    patience.seen !== undefined && hasAllSecrets(patience.seen) ? patience.seen : await observe(prefix, docker, asking);
+  const held = runningIn(seen);
   if (volumes !== undefined && !held.some(isWhole)) {
-    const reads = serverVolumes(prefix, objects, image).map(async (server) => {
-      const name = containerName(prefix, server.id);
-      if (volumes === 'all' ? hasAnswered(name) : !failed.some(({ container }) => container === name)) return [];
-      const outcome = await readVolume({ ...server, container: undefined }, 'secrets', docker);
-      return outcome?.ok === true ? [parseHeld(name, outcome.stdout)] : [];
+    const reads = seen.servers.map(async (server) => {
+      const own = server.fromContainer.secrets;
+      const isSilent = server.container?.status === 'running' && (own.known || own.failure === 'unanswered');
+      if (own.ok || (volumes === 'silent' && !isSilent)) return [];
+      const { secrets } = (await withVolume(server, ['secrets'], docker)).fromVolume;
+      return secrets.ok ? [parseHeld(containerName(prefix, server.id), secrets.stdout)] : [];
     });
     held.push(...(await Promise.all(reads)).flat());
   }
-  const silent = failed.filter(({ container }) => !hasAnswered(container));
-  if (silent.length > 0) {
-    const cause = silent.find(({ timedOut }) => timedOut !== true)?.problem;
-    doubts.push(
-      `${silent.map(({ container }) => container).join(', ')} did not give them` +
-        (cause === undefined
-          ? ` within ${deadline / 1000} s; run this again when the machine is less busy`
-          : `: ${cause}; fix that, then run this again`),
-    );
-  }
+  const doubts = doubtsOf(seen, held, deadline);
   // a server that did not answer may be the only member, or have the only intact copy
   if (doubts.length > 0 && !held.some(isWhole))
     throw new SecretsUnansweredError(
@@ -93,6 +85,31 @@ async function askServers(docker: Docker, prefix: string, patience: Patience) {
     );
   // read last: a rotation may have saved its progress meanwhile
   return chooseSecrets(held, readSecrets(secretsPath(prefix)));
+}
+
+/** What the running servers hold. */
+function runningIn(seen: Observation<'secrets'>): HeldSecrets[] {
+  return answersIn(seen, 'secrets').flatMap((one) => (one.ok ? parseHeld(one.container, one.stdout) : []));
+}
+
+/** A whole observation gives PostgreSQL little time for the verifiers, so a slow one has to be asked again. */
+function hasAllSecrets(seen: Observation<'secrets'>): boolean {
+  return answersIn(seen, 'secrets').every((one) => one.ok && !/^roles $/m.test(one.stdout));
+}
+
+/** Why there may be secrets beside `held`. */
+function doubtsOf(seen: Observation<'secrets'>, held: readonly HeldSecrets[], deadline: number): string[] {
+  const machines = withoutLost(seen.objects.machines).flatMap(({ problem }) => problem ?? []);
+  const silent = answersIn(seen, 'secrets').filter(
+    (one) => (one.known || one.failure === 'unanswered') && !held.some(({ container }) => container === one.container),
+  );
+  if (silent.length === 0) return machines;
+  const cause = silent.find(({ timedOut }) => timedOut !== true)?.problem;
+  const why =
+    cause === undefined
+      ? ` within ${deadline / 1000} s; run this again when the machine is less busy`
+      : `: ${cause}; fix that, then run this again`;
+  return [...machines, `${silent.map(({ container }) => container).join(', ')} did not give them${why}`];
 }
 
 function isWhole({ formation, files }: HeldSecrets): boolean {
@@ -103,11 +120,17 @@ function isWhole({ formation, files }: HeldSecrets): boolean {
  * Call before a secret is sent or written anywhere. Not for a destroy, which removes secrets.json first.
  *
  * @param image with it, the volumes of stopped and removed servers count too, as they must before a deploy starts one
+ * @param seen as in Patience
  * @returns the secrets in force, which secrets.json has too if the cluster has formed
  * @throws as recoverFromServers
  */
-export async function refreshSecrets(docker: Docker, prefix: string, image?: string): Promise<Secrets | undefined> {
-  const patience: Patience = image === undefined ? ofDeploy : { ...ofDeploy, volumes: 'all', image };
+export async function refreshSecrets(
+  docker: Docker,
+  prefix: string,
+  image?: string,
+  seen?: Observation<'secrets'>,
+): Promise<Secrets | undefined> {
+  const patience: Patience = { ...ofDeploy, seen, ...(image !== undefined && { volumes: 'all', image }) };
   const secrets = (await recoverFromServers(docker, prefix, patience))?.secrets;
   if (secrets === undefined) return readSecrets(secretsPath(prefix));
   cacheSecrets(prefix, secrets, { creates: secrets.formed });

@@ -4,8 +4,7 @@ import { accessPolicySchema, noRules, type AccessPolicy } from '../../cluster/ac
 import { commandName } from '../../base/commands.mjs';
 import { UserError } from '../lib/errors.js';
 import { runningServers, type Docker } from './docker.js';
-import { readPart } from './image/volume-reading.js';
-import { attempt } from './server-volumes.js';
+import { answersIn, askParts, type ContainerAnswer, type Observation } from './observation.js';
 
 const storedSchema = z.object({ revision: z.int(), policy: accessPolicySchema });
 
@@ -31,6 +30,7 @@ export interface AccessAnswers {
 /** Milliseconds. `rest`: for the other servers, once one has answered and that is enough. */
 const deadlines = { answer: 60_000, rest: 2_000 };
 
+/** accessIn() for a caller without an observation. */
 export async function askAccess(
   servers: readonly string[],
   docker: Docker,
@@ -39,7 +39,11 @@ export async function askAccess(
   const rest = new AbortController();
   const answers = await Promise.all(
     servers.map(async (container) => {
-      const answer = await ask(container, docker, rest.signal);
+      const { access } = await askParts(docker, container, ['access'], {
+        deadline: deadlines.answer,
+        end: rest.signal,
+      });
+      const answer = heldIn({ container, ...access });
       if (isOneEnough && typeof answer === 'object')
         setTimeout(() => {
           rest.abort();
@@ -47,14 +51,27 @@ export async function askAccess(
       return answer;
     }),
   );
+  return accessOf(answers);
+}
+
+/** Pure. @param servers @default - all that run */
+export function accessIn(seen: Observation<'access'>, servers?: readonly string[]): AccessAnswers {
+  return accessOf(answersIn(seen, 'access', servers).map(heldIn));
+}
+
+function accessOf(answers: readonly (HeldAccess | string)[]): AccessAnswers {
   const held = answers.filter((answer) => typeof answer === 'object');
   const [newest] = held.flatMap(({ stored }) => stored ?? []).sort((one, other) => other.revision - one.revision);
   return { held, silent: answers.filter((answer) => typeof answer === 'string'), newest };
 }
 
-/** The policy in force. @throws UserError when no server tells */
+/** policyOf() the running servers. */
 export async function readAccess(prefix: string, docker: Docker): Promise<AccessPolicy> {
-  const { held, silent, newest } = await askAccess(await runningServers(prefix, docker), docker, true);
+  return policyOf(await askAccess(await runningServers(prefix, docker), docker, true));
+}
+
+/** The policy in force. Pure. @throws UserError when no server tells */
+export function policyOf({ held, silent, newest }: AccessAnswers): AccessPolicy {
   if (held.length > 0) return newest?.policy ?? noRules;
   const cause = silent.join('; ') || 'none runs';
   throw new UserError(
@@ -62,10 +79,9 @@ export async function readAccess(prefix: string, docker: Docker): Promise<Access
   );
 }
 
-async function ask(container: string, docker: Docker, end: AbortSignal): Promise<HeldAccess | string> {
-  const options = { deadline: deadlines.answer, end };
-  const { ok, stdout, problem, code } = await attempt(readPart(docker, container, 'access', options));
-  if (!ok && code !== 'unsupported') return `${container}: ${problem}`;
+function heldIn(answer: ContainerAnswer): HeldAccess | string {
+  if (!answer.known || (!answer.ok && answer.code !== 'unsupported')) return `${answer.container}: ${answer.problem}`;
+  const { container, stdout } = answer;
   const text = stdout.replace(/^closed\n/, '');
   return { container, text, stored: storedAccessIn(text), isClosed: text !== stdout };
 }

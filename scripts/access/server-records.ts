@@ -11,14 +11,11 @@ import { commandName } from '../../base/commands.mjs';
 import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
 import { orUndefined, UserError } from '../lib/errors.js';
-import type { DockerOutcome } from './docker-errors.js';
-import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
+import type { Docker } from './docker.js';
 import { recordFile } from './image/paths.js';
 import { configured, marks, type Mark } from './image/volume-reading.js';
-import { attempt, changeVolume, readRunning, readVolume, serverVolumes, type ServerVolume } from './server-volumes.js';
-
-/** Milliseconds for the servers beyond a majority. One may have a newer copy, from a write that has failed. */
-const grace = 2_000;
+import { observe, type Observation, type ObservedServer, type ObserveOptions } from './observation.js';
+import { attempt, changeVolume, type ServerVolume } from './server-volumes.js';
 
 // the size tells a whole input from one that ended because the connection did
 const writing =
@@ -35,10 +32,9 @@ const copy = z.object({ name: z.string().regex(/^[a-z-]+$/), revision: z.int(), 
 
 type Copy = z.infer<typeof copy>;
 
-type Holdings = ServerVolume &
-  (
+type Holdings = ServerVolume & { readonly hasAnswered: boolean } & (
     | { readonly copies: readonly Copy[]; readonly isConfigured: boolean; readonly marks: readonly Mark[] }
-    | Pick<DockerOutcome, 'problem' | 'failure'>
+    | { readonly problem: string }
   );
 
 /** No majority of the servers could be read or written. */
@@ -65,20 +61,40 @@ export interface ServerRecords {
   majorityWith(mark: Mark): readonly number[] | undefined;
 }
 
-export interface RecordReading {
-  /** @default - the engines are asked */
-  readonly objects?: ClusterObjects | undefined;
-  /** Start no temporary container, so that a stopped server gives no answer. @default false */
-  readonly onlyRunning?: boolean;
+export type RecordReading = Pick<ObserveOptions, 'objects' | 'onlyRunning'>;
+
+/** Observes only the records, and waits little for the servers beyond a majority. @throws UnreachableError */
+export async function observeRecords(
+  prefix: string,
+  docker: Docker,
+  options: RecordReading = {},
+): Promise<Observation<'records'>> {
+  return observe(prefix, docker, { ...options, parts: ['records'], isEnough: hasMajorityOfRecords });
 }
 
-/** Reads all records with one command a server. @throws RecordsUnansweredError; UnreachableError */
+/** recordsIn() for a caller without an observation. @throws RecordsUnansweredError; UnreachableError */
 export async function readServerRecords(
   prefix: string,
   docker: Docker,
   options: RecordReading = {},
 ): Promise<ServerRecords> {
-  const { servers, silent } = await survey(prefix, docker, 'majority', options);
+  return recordsIn(await observeRecords(prefix, docker, options));
+}
+
+/** For `isEnough` of observe(). */
+export function hasMajorityOfRecords(seen: Observation<'records'>): boolean {
+  const { servers, needed } = surveyOf(seen);
+  return servers.filter(hasCopies).length >= needed;
+}
+
+/** recordsIn(), or undefined without a majority. */
+export function recordsIfKnown(seen: Observation<'records'>): ServerRecords | undefined {
+  return whyUnread(surveyOf(seen)) === undefined ? recordsIn(seen) : undefined;
+}
+
+/** Pure. @throws RecordsUnansweredError */
+export function recordsIn(seen: Observation<'records'>): ServerRecords {
+  const { servers, silent } = readable(seen);
   const voters = servers.filter(({ container }) => container?.reportReplica !== true);
   const newest = newestCopies(servers);
   return {
@@ -93,6 +109,22 @@ export async function readServerRecords(
 }
 
 /**
+ * Whether writeServerRecord() would send nothing and succeed: every server that has answered has `value`, and the newest
+ * copy of each other record. Pure. A write never builds on an observation, which may be old, and reads the records again.
+ */
+export function isRecorded<T>(seen: Observation<'records'>, { name, schema }: RecordKind<T>, value: T): boolean {
+  const found = surveyOf(seen);
+  const newest = newestCopies(found.servers);
+  const answering = found.servers.filter((one) => 'copies' in one);
+  return (
+    whyUnread(found) === undefined &&
+    answering.length >= majority(found.servers.length + found.silent.length) &&
+    JSON.stringify(newest.get(name)?.value) === JSON.stringify(schema.parse(value)) &&
+    answering.every((server) => [...newest.values()].every((one) => holds(server, one)))
+  );
+}
+
+/**
  * Writes `value` to all servers that can be reached, and sends nothing to one that has it. Spreads the other records too.
  *
  * @throws RecordsUnansweredError if no majority has it afterwards; it may still be the newest copy then
@@ -103,7 +135,7 @@ export async function writeServerRecord<T>(
   kind: RecordKind<T>,
   value: T,
 ): Promise<void> {
-  await write(await survey(prefix, docker, 'all'), kind, value, docker);
+  await write(await survey(prefix, docker), kind, value, docker);
 }
 
 /** writeServerRecord() for a value that depends on the present one, which it reads at no further cost. */
@@ -113,13 +145,13 @@ export async function updateServerRecord<T>(
   kind: RecordKind<T>,
   update: (before: T | undefined) => Promise<T>,
 ): Promise<void> {
-  const found = await survey(prefix, docker, 'all');
+  const found = await survey(prefix, docker);
   await write(found, kind, await update(valueOf(kind, newestCopies(found.servers))), docker);
 }
 
 /** Gives new and returned servers the newest copies. @throws RecordsUnansweredError */
 export async function spreadServerRecords(prefix: string, docker: Docker): Promise<void> {
-  const found = await survey(prefix, docker, 'all');
+  const found = await survey(prefix, docker);
   const newest = newestCopies(found.servers);
   if (newest.size > 0) await distribute(found, [...newest.values()], docker);
 }
@@ -148,63 +180,44 @@ interface Survey {
   readonly servers: readonly Holdings[];
   /** Why machines gave no answer. Each may have a server. */
   readonly silent: readonly string[];
+  /** How many servers are a majority for a read. */
+  readonly needed: number;
 }
 
-async function survey(
-  prefix: string,
-  docker: Docker,
-  wanted: 'majority' | 'all',
-  options: RecordReading = {},
-): Promise<Survey> {
-  const objects = options.objects ?? (await answeringObjects(prefix, docker));
+/** The base of a write, from all servers. @throws RecordsUnansweredError */
+async function survey(prefix: string, docker: Docker): Promise<Survey> {
+  return readable(await observe(prefix, docker, { parts: ['records'] }));
+}
+
+function surveyOf({ prefix, objects, servers }: Observation<'records'>): Survey {
   const machines = withoutLost(objects.machines);
   const silent = machines.flatMap(({ problem }) => problem ?? []);
-  const volumes = serverVolumes(prefix, objects);
   // a machine without a volume may have lost one that was in a majority
-  const needed = majority(Math.max(volumes.length + silent.length, machines.length));
-  const quick = await readQuickly(volumes, docker, wanted === 'majority' ? needed : volumes.length);
-  const servers =
-    options.onlyRunning === true || (wanted === 'majority' && quick.filter(hasCopies).length >= needed)
-      ? quick
-      : await Promise.all(quick.map(async (one) => (hasRun(one) ? one : read(one, docker, 'volume'))));
-  const found = { prefix, servers, silent };
+  const needed = majority(Math.max(servers.length + silent.length, machines.length));
+  return { prefix, servers: servers.map(holdingsOf), silent, needed };
+}
+
+function readable(seen: Observation<'records'>): Survey {
+  const found = surveyOf(seen);
+  const problems = whyUnread(found);
+  if (problems !== undefined) throw unanswered(found, problems, 'read');
+  return found;
+}
+
+/** Undefined if the records are known. */
+function whyUnread({ servers, silent, needed }: Survey): string[] | undefined {
   const problems = servers.flatMap(problemOf);
   // the servers of a release have no records, and theirs is an answer too
   const counting = servers.filter(servers.some(hasCopies) ? hasCopies : (one) => 'copies' in one && one.isConfigured);
-  if (problems.length + silent.length === 0 || counting.length >= needed) return found;
+  if (problems.length + silent.length === 0 || counting.length >= needed) return undefined;
   const blank = servers.filter((one) => 'copies' in one && !counting.includes(one));
-  throw unanswered(found, [...problems, ...blank.map(({ volume }) => `volume ${volume} has none yet`)], 'read');
+  return [...problems, ...blank.map(({ volume }) => `volume ${volume} has none yet`)];
 }
 
-/** Once `enough` servers have given their copies, one that hangs is not waited for. */
-async function readQuickly(volumes: readonly ServerVolume[], docker: Docker, enough: number): Promise<Holdings[]> {
-  const rest = new AbortController();
-  let answers = 0;
-  return Promise.all(
-    volumes.map(async (one) => {
-      const holdings = await read(one, docker, 'running', rest.signal);
-      if (hasCopies(holdings) && ++answers === enough)
-        setTimeout(() => {
-          rest.abort();
-        }, grace).unref();
-      return holdings;
-    }),
-  );
-}
-
-async function read(
-  { id, volume, container, images }: ServerVolume,
-  docker: Docker,
-  where: 'running' | 'volume',
-  end?: AbortSignal,
-): Promise<Holdings> {
-  // its container has failed already, and one that hangs is not waited for again
-  const server = { id, volume, container: where === 'running' ? container : undefined, images };
-  const outcome = await attempt(
-    where === 'running' ? readRunning(server, 'records', docker, end) : readVolume(server, 'records', docker),
-  );
-  if (!outcome.ok) return { ...server, problem: outcome.problem, ...(outcome.failure && { failure: outcome.failure }) };
-  const lines = outcome.stdout.split('\n');
+function holdingsOf({ fromContainer, fromVolume: { records }, ...listed }: ObservedServer<'records'>): Holdings {
+  const server = { ...listed, hasAnswered: fromContainer.records.known };
+  if (!records.ok) return { ...server, problem: records.problem };
+  const lines = records.stdout.split('\n');
   const own = marks.filter((mark) => lines.includes(mark));
   return { ...server, copies: lines.flatMap(parseCopy), isConfigured: lines.includes(configured), marks: own };
 }
@@ -216,10 +229,12 @@ function parseCopy(line: string): Copy[] {
 
 async function distribute(found: Survey, copies: readonly Copy[], docker: Docker): Promise<void> {
   const send = async (server: Holdings, one: Copy) => {
+    if (holds(server, one)) return [];
     const input = JSON.stringify(one);
-    if (copiesOf(server).some((own) => JSON.stringify(own) === input)) return [];
     const args = ['-c', writing, 'sh', recordFile(one.name), String(Buffer.byteLength(input))];
-    const { ok, problem } = await attempt(changeVolume(server, args, docker, input));
+    // a container that has hung is not waited for again
+    const place = server.hasAnswered ? server : { ...server, container: undefined };
+    const { ok, problem } = await attempt(changeVolume(place, args, docker, input));
     return ok ? [] : problemOf({ ...server, problem });
   };
   const fill = async (server: Holdings) =>
@@ -248,9 +263,8 @@ function copiesOf(server: Holdings): readonly Copy[] {
   return 'copies' in server ? server.copies : [];
 }
 
-/** A command that has failed by itself would fare no better in another container. */
-function hasRun(server: Holdings): boolean {
-  return 'copies' in server || server.failure === undefined;
+function holds(server: Holdings, one: Copy): boolean {
+  return copiesOf(server).some((own) => JSON.stringify(own) === JSON.stringify(one));
 }
 
 function hasCopies(server: Holdings): boolean {

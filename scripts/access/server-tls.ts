@@ -3,10 +3,8 @@ import type { Endpoint } from '../../cluster/endpoints.js';
 import { certificatesIn, newestOf, pemOf } from '../../cluster/certificates.js';
 import { readServerLines, readTls, stageOf, stages, writeTls, type TlsState } from '../state/tls-state.js';
 import { runningServers, type Docker } from './docker.js';
-import { isUnanswered } from './docker-errors.js';
-import { readPart } from './image/volume-reading.js';
+import { answersIn, askEach, type ContainerAnswer, type Observation } from './observation.js';
 import { servedCertificate } from './served-certificate.js';
-import { attempt } from './server-volumes.js';
 
 export interface FoundTls {
   /** Undefined if neither a server that answered nor this machine has any. */
@@ -24,10 +22,19 @@ export interface Asking {
 
 type Answer = { readonly state: TlsState } | { readonly silent: string } | 'none' | 'damaged';
 
-/** What the servers have; this machine's copy if they cannot tell. Writes nothing. */
+/** tlsIn() for a caller without an observation. */
 export async function findTls(prefix: string, docker: Docker, asking: Asking = {}): Promise<FoundTls> {
   const { servers = await runningServers(prefix, docker), deadline = 20_000 } = asking;
-  const answers = await Promise.all(servers.map(async (server) => ask(server, docker, deadline)));
+  return tlsOf(prefix, await askEach(docker, servers, 'tls', { deadline }), docker.machines !== undefined);
+}
+
+/** What the servers have; this machine's copy if they cannot tell. Writes nothing. @param servers as in Asking */
+export function tlsIn(seen: Observation<'tls'>, servers?: readonly string[]): FoundTls {
+  return tlsOf(seen.prefix, answersIn(seen, 'tls', servers), seen.objects.machines !== undefined);
+}
+
+function tlsOf(prefix: string, parts: readonly ContainerAnswer[], hasHosts: boolean): FoundTls {
+  const answers = parts.map(answerOf);
   const given = answers.filter((answer) => typeof answer === 'object');
   const silent = given.flatMap((answer) => ('silent' in answer ? answer.silent : []));
   const stored = readTls(prefix);
@@ -37,13 +44,17 @@ export async function findTls(prefix: string, docker: Docker, asking: Asking = {
   );
   if (common !== undefined) return { state: common, silent };
   // an emptied server has none either, and one with hosts cannot turn it off
-  const isOff = docker.machines === undefined && answers.length > 0 && answers.every((answer) => answer === 'none');
+  const isOff = !hasHosts && answers.length > 0 && answers.every((answer) => answer === 'none');
   return { state: stored && isOff ? { ...stored, ...stages[0] } : stored, silent };
 }
 
 /** findTls(), and brings this machine's copy up to date. */
 export async function copyTls(prefix: string, docker: Docker, asking: Asking = {}): Promise<FoundTls> {
-  const found = await findTls(prefix, docker, asking);
+  return keepTls(prefix, await findTls(prefix, docker, asking));
+}
+
+/** Brings this machine's copy up to date. */
+export function keepTls(prefix: string, found: FoundTls): FoundTls {
   if (found.state !== undefined) writeTls(prefix, found.state);
   return found;
 }
@@ -61,10 +72,10 @@ export async function mayHaveTls(prefix: string, docker: Docker, endpoints: read
   return shown.length === 0 || shown.some((certificate) => certificate !== undefined);
 }
 
-async function ask(server: string, docker: Docker, deadline: number): Promise<Answer> {
-  const outcome = await attempt(readPart(docker, server, 'tls', { deadline }));
-  const { ok, stdout, problem, failure, code } = outcome;
-  if (failure !== undefined || isUnanswered(outcome)) return { silent: `${server}: ${problem}` };
+function answerOf(answer: ContainerAnswer): Answer {
+  const { container: server, problem } = answer;
+  if (!answer.known) return { silent: `${server}: ${problem}` };
+  const { ok, stdout, code } = answer;
   if (code === 'unsupported') return 'none';
   if (!ok) return code === 'tls-damaged' ? 'damaged' : { silent: `${server}: ${problem}` };
   if (stdout.trim() === '') return 'none';

@@ -7,7 +7,8 @@ import { cut } from '../lib/command-line.js';
 import { isMountFailure } from './docker-errors.js';
 import type { Docker } from './docker.js';
 import { versionFile } from './image/paths.js';
-import { changeVolume, readRunning, readVolume, noImage, type ServerVolume } from './server-volumes.js';
+import type { Observation, ObservedServer } from './observation.js';
+import { changeVolume, noImage, type ServerVolume } from './server-volumes.js';
 
 const writing =
   'umask 077 && mkdir -p "${1%/*}" && echo "$2" >"$1.new" && sync "$1.new" && mv "$1.new" "$1" && sync "${1%/*}"';
@@ -31,16 +32,17 @@ export function parseVersionFile(text: string): string | undefined {
   throw new Error(`${versionFile} holds ${JSON.stringify(cut(version))}, which is no version; remove that file`);
 }
 
-/** @param onlyRunning start no temporary container */
-export async function readVolumeVersion(
-  server: ServerVolume,
-  docker: Docker,
-  onlyRunning = false,
-): Promise<VolumeVersion> {
-  const outcome = await (onlyRunning ? readRunning : readVolume)(server, 'version', docker);
-  if (outcome === undefined && onlyRunning) return { ...server, known: false, problem: 'its server does not run' };
-  if (outcome === undefined) return { ...server, known: false, problem: noImage, isUnusable: true };
-  if (!outcome.ok) return { ...server, known: false, problem: outcome.problem, isUnusable: isMountFailure(outcome) };
+/** Of each volume. Pure. */
+export function volumeVersionsIn({ servers }: Observation<'version'>): VolumeVersion[] {
+  return servers.map(versionOf);
+}
+
+function versionOf({ id, volume, container, images, fromVolume }: ObservedServer<'version'>): VolumeVersion {
+  const [server, outcome] = [{ id, volume, container, images }, fromVolume.version];
+  if (!outcome.ok) {
+    const isUnusable = outcome.problem === noImage || isMountFailure(outcome);
+    return { ...server, known: false, problem: outcome.problem, isUnusable };
+  }
   try {
     return { ...server, known: true, version: parseVersionFile(outcome.stdout) };
   } catch (error) {

@@ -2,16 +2,14 @@
 import { latestImage } from '../../cluster/image-tag.js';
 import { postgresVersions } from '../../cluster/postgres-version.js';
 import { maximumNodes, volumeName } from '../../cluster/topology.js';
-import { onlyReading } from '../lib/one-reading.js';
 import { UnreachableError, type DockerOutcome } from './docker-errors.js';
-import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
+import { type ClusterObjects, type Container, type Docker } from './docker.js';
 import type { Engine } from './engine.js';
-import { volumeDirectory } from './image/paths.js';
-import { partCommands, readPart, type Part } from './image/volume-reading.js';
 import type { ImageAnswer } from './image/client.js';
+import { volumeDirectory } from './image/paths.js';
 
 /** Milliseconds. A server that hangs must not hold up a switchover for long. */
-const deadlines = { running: 15_000, temporary: 60_000 };
+export const volumeDeadlines = { running: 15_000, temporary: 60_000 };
 
 export interface ServerVolume {
   readonly id: number;
@@ -21,16 +19,7 @@ export interface ServerVolume {
   readonly images: readonly string[];
 }
 
-/**
- * The servers' volumes on the engines that answer.
- *
- * @param image the declared one, which may not be built
- * @throws UnreachableError if no engine answers
- */
-export async function listServerVolumes(prefix: string, docker: Docker, image?: string): Promise<ServerVolume[]> {
-  return serverVolumes(prefix, await answeringObjects(prefix, docker), image);
-}
-
+/** The servers' volumes on the engines that answer. @param image the declared one, which may not be built */
 export function serverVolumes(prefix: string, { containers, volumes }: ClusterObjects, image?: string): ServerVolume[] {
   return Array.from({ length: maximumNodes }, (_, index) => index + 1).flatMap((id) => {
     const [volume, container] = [volumeName(prefix, id), containers.find(({ node }) => node === id)];
@@ -43,23 +32,6 @@ export function serverVolumes(prefix: string, { containers, volumes }: ClusterOb
 
 export const noImage = 'its engine has no image of the servers';
 
-/** Undefined if the server does not run. */
-export async function readRunning(
-  { container }: ServerVolume,
-  part: Part,
-  docker: Docker,
-  end?: AbortSignal,
-): Promise<DockerOutcome | undefined> {
-  if (container?.status !== 'running') return undefined;
-  return readPart(docker, container.container, part, { deadline: deadlines.running, end });
-}
-
-/** Undefined if nothing can run there. */
-export async function readVolume(server: ServerVolume, part: Part, docker: Docker): Promise<DockerOutcome | undefined> {
-  const own = await readRunning(server, part, docker);
-  return onlyReading(async () => orTemporary(own, server, partCommands()[part].slice(1), 'ro', docker));
-}
-
 /** Undefined if nothing can run there. @param command the arguments of `sh` */
 export async function changeVolume(
   server: ServerVolume,
@@ -70,26 +42,27 @@ export async function changeVolume(
   const { container } = server;
   const own =
     container?.status === 'running'
-      ? await docker.exec(container.container, ['sh', ...command], { deadline: deadlines.running, input })
+      ? await docker.exec(container.container, ['sh', ...command], { deadline: volumeDeadlines.running, input })
       : undefined;
-  return orTemporary(own, server, command, 'rw', docker, input);
+  // without `failure` the command has run, and another container would fare no better
+  if (own !== undefined && own.failure === undefined) return own;
+  return (await runOnVolume(server, command, 'rw', docker, input)) ?? own;
 }
 
-async function orTemporary(
-  own: DockerOutcome | undefined,
+/** In a temporary container. Undefined if its engine has no image. @param command the arguments of `sh` */
+export async function runOnVolume(
   server: ServerVolume,
   command: readonly string[],
   mode: 'ro' | 'rw',
   docker: Docker,
   input?: string,
 ): Promise<DockerOutcome | undefined> {
-  // without `failure` the command has run, and another container would fare no better
-  if (own !== undefined && own.failure === undefined) return own;
   const engine = docker.engineOf(server.volume);
   const volumes = [`${server.volume}:${volumeDirectory}:${mode}`];
   const image = await imageOn(engine, server.images);
-  if (image === undefined) return own;
-  return engine.runContainer({ image, entrypoint: 'sh', command, volumes }, { deadline: deadlines.temporary, input });
+  if (image === undefined) return undefined;
+  const options = { deadline: volumeDeadlines.temporary, input };
+  return engine.runContainer({ image, entrypoint: 'sh', command, volumes }, options);
 }
 
 /** A machine that dies after the listing is one server less, like one that was silent before. */

@@ -2,9 +2,11 @@
 import * as z from 'zod';
 import { archiveList } from '../state/archives.js';
 import type { Docker } from './docker.js';
+import type { Observation } from './observation.js';
 import {
-  ifMajority,
+  observeRecords,
   readServerRecords,
+  recordsIfKnown,
   writeServerRecord,
   type RecordKind,
   type ServerRecords,
@@ -98,8 +100,14 @@ export function siteIn(records: ServerRecords): Site {
 }
 
 /** For work that has to go on without a majority. The marks in the volumes keep such servers from accepting writes. */
+export function siteIfKnown(seen: Observation<'records'>): Site {
+  const records = recordsIfKnown(seen);
+  return records === undefined ? {} : siteIn(records);
+}
+
+/** siteIfKnown() for a caller without an observation. */
 export async function readSiteIfKnown(prefix: string, docker: Docker): Promise<Site> {
-  return (await ifMajority(readSite(prefix, docker))) ?? {};
+  return siteIfKnown(await observeRecords(prefix, docker));
 }
 
 /** Call it under the cluster's lock. @throws RecordsUnansweredError */

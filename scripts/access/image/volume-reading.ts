@@ -1,19 +1,22 @@
 /**
- * What the scripts read of a server's volume. In a pass (lib/one-reading.ts) one command gives all of it. It works with
- * the images of all releases, because an upgrade reads the servers before it replaces them.
+ * What the scripts read of a server, in parts, and the one request that gives any number of them. It works with the
+ * images of all releases, because an upgrade reads the servers before it replaces them.
  */
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
-import { isShared, shared } from '../../lib/one-reading.js';
 import { outcomeOf } from '../../lib/shell.js';
 import { singleQuoted } from '../../lib/single-quoted.js';
 import { failureOf, type DockerOutcome } from '../docker-errors.js';
-import type { Docker } from '../docker.js';
 import { secretsCommand } from '../held-secrets.js';
-import type { RunOptions } from '../transport.js';
-import { protectionMarker, recordsDirectory, versionFile, volumeDirectory } from './paths.js';
-import { answerOf, runIn, type ImageAnswer } from './client.js';
+import { answerOf, type ImageAnswer } from './client.js';
+import {
+  backupPlanFile,
+  protectionMarker,
+  recordsDirectory,
+  settingsFile,
+  versionFile,
+  volumeDirectory,
+} from './paths.js';
 
 /**
  * The conditions under which a server keeps out of its Raft group: follow.sh, demotion.sh, fence.sh and upgrade.sh of
@@ -45,47 +48,59 @@ sed 's/^/marked /' ${newestVersion}/upgrade/marked 2>/dev/null
 ! test -e ${newestVersion}/upgrade/ready || echo ready
 ! test -e ${newestVersion}/main || echo new`;
 
-/** Those that begin with `sh` also run in a temporary container. @param verifiersWait as for secretsCommand() */
+/** @param verifiersWait as for secretsCommand() */
 export function partCommands(verifiersWait = 0) {
   return {
     records: ['sh', '-c', records, 'sh', recordsDirectory],
     version: ['sh', '-c', '! test -e "$1" || cat "$1"', 'sh', versionFile],
     dataVersion: ['sh', '-c', dataVersion],
     protection: ['sh', '-c', '! test -e "$1" || echo protected', 'sh', protectionMarker],
+    settings: ['cat', settingsFile],
     backupSettings: ['pgraft-node', 'secret', 'backup'],
+    backupPlan: ['cat', backupPlanFile],
     tls: ['pgraft-node', 'secret', 'tls'],
     access: ['pgraft-node', 'access', 'show'],
+    state: ['pgraft-node', 'state'],
     secrets: secretsCommand(verifiersWait),
   } satisfies Record<string, readonly string[]>;
 }
 
 export type Part = keyof ReturnType<typeof partCommands>;
 
-export const together = Object.keys(partCommands()) as readonly Part[];
+export const allParts = Object.keys(partCommands()) as readonly Part[];
 
-/** As runIn() of that part's command. `withVerifiers` is for the secrets, and takes 5 s if PostgreSQL hangs. */
-export async function readPart(
-  docker: Docker,
-  container: string,
-  part: Part,
-  { withVerifiers = false, ...options }: Pick<RunOptions, 'deadline' | 'end'> & { readonly withVerifiers?: boolean },
-): Promise<ImageAnswer> {
-  const words = partCommands(withVerifiers ? 5 : 0)[part];
-  const alone = async () => runIn(docker, container, { words, onlyReads: true }, options);
-  if (!isShared()) return alone();
-  // a signal of its own, because Node warns of many listeners on one
-  const end = AbortSignal.any(options.end === undefined ? [] : [options.end]);
-  const ask = async () =>
-    end.aborted ? givenUp : docker.exec(container, ['bash'], { ...options, input: wholeScript });
-  // `end` does not stop the command of another caller
-  const ended = once(end, 'abort').then(() => givenUp);
-  const whole = await Promise.race([shared('servers', container, ask, ({ ok }) => ok), ended]);
-  if (!whole.ok) return answerOf({ ...whole, stdout: '' });
-  const own = partOf(whole.stdout, part);
-  return withVerifiers && /^roles $/m.test(own.stdout) ? alone() : answerOf(own);
+/** The parts that a temporary container can read from a volume whose server does not answer. */
+export const fileParts: readonly Part[] = ['records', 'version', 'dataVersion', 'protection', 'secrets'];
+
+/** The command of a part has run to its end, and may have failed by itself. */
+export interface KnownPart extends Omit<ImageAnswer, 'failure'> {
+  readonly known: true;
 }
 
-const givenUp: DockerOutcome = { ok: false, stdout: '', problem: 'it was not waited for', failure: 'unanswered' };
+/** The command of a part has not run, or not to its end. It has no output, so it cannot be taken for an empty file. */
+export interface UnknownPart extends Pick<DockerOutcome, 'problem' | 'timedOut'> {
+  readonly known: false;
+  readonly ok: false;
+  readonly failure: NonNullable<DockerOutcome['failure']>;
+}
+
+export type PartAnswer = KnownPart | UnknownPart;
+
+export type PartAnswers<P extends Part> = Readonly<Record<P, PartAnswer>>;
+
+export function unknownPart(problem: string, failure: UnknownPart['failure'] = 'unanswered'): UnknownPart {
+  return { known: false, ok: false, problem, failure };
+}
+
+export function eachPart<P extends Part>(parts: readonly P[], answer: (part: P) => PartAnswer): PartAnswers<P> {
+  return Object.fromEntries(parts.map((part) => [part, answer(part)])) as PartAnswers<P>;
+}
+
+export interface PartsRequest<P extends Part> {
+  readonly words: readonly string[];
+  readonly input?: string;
+  readonly answersIn: (outcome: DockerOutcome) => PartAnswers<P>;
+}
 
 /** No file has it, however damaged. */
 const separator = randomUUID();
@@ -93,23 +108,45 @@ const separator = randomUUID();
 /** To start pgraft-node costs more than its answers do. In every release, sourcing it only defines its functions. */
 const loading = 'source "$(command -v pgraft-node)"; set +e; pgraft-node() (set -e; main "$@")';
 
-/** Prints the output, the status and the errors of each part. It needs no room on a disk. */
-const wholeScript = [
-  loading,
-  ...together.map((part) => {
-    // a PostgreSQL that hangs must not make the files miss their callers' deadlines
-    const command = partCommands(0.5)[part].map(singleQuoted).join(' ');
+/**
+ * One command that gives all of `parts`. For several, that is a script on standard input, which prints the name, the
+ * output, the status and the errors of each. It needs no room on a disk. Pure.
+ *
+ * @param verifiersWait as for secretsCommand()
+ */
+export function requestFor<P extends Part>(parts: readonly P[], verifiersWait = 0): PartsRequest<P> {
+  const commands = partCommands(verifiersWait);
+  const [first] = parts;
+  if (first !== undefined && parts.length === 1)
+    return { words: commands[first], answersIn: (outcome) => eachPart(parts, () => partAnswer(outcome)) };
+  const lines = parts.map((part) => {
+    const command = commands[part].map(singleQuoted).join(' ');
     const ending = `printf '${separator}%s${separator}%s${separator}' $? "$part_errors"`;
-    return `{ part_errors=$(${command} </dev/null 2>&1 >&3); } 3>&1; ${ending}`;
-  }),
-].join('\n');
+    return `printf '${part}${separator}'; { part_errors=$(${command} </dev/null 2>&1 >&3); } 3>&1; ${ending}`;
+  });
+  const needsNode = parts.some((part) => commands[part][0] === 'pgraft-node');
+  return {
+    words: [needsNode ? 'bash' : 'sh'],
+    input: [...(needsNode ? [loading] : []), ...lines].join('\n'),
+    answersIn: (outcome) =>
+      eachPart(parts, (part) =>
+        partAnswer(outcome.ok ? outcomeAt(outcome.stdout, parts.indexOf(part)) : { failure: 'unanswered', ...outcome }),
+      ),
+  };
+}
 
-function partOf(output: string, part: Part): DockerOutcome {
-  const [stdout = '', status, stderr = '', next] = output.split(separator).slice(3 * together.indexOf(part));
+function outcomeAt(output: string, index: number): DockerOutcome {
+  const [part = '', stdout = '', status, stderr = '', next] = output.split(separator).slice(4 * index);
   if (next === undefined)
     return { ok: false, stdout: '', problem: 'its answer has ended early', failure: 'unanswered' };
   const ended = { exitCode: Number(status), signal: null, stdout, stderr, duration: 0 };
   const outcome = outcomeOf(ended, `the reading of ${part}`, Infinity);
   const failure = outcome.ok ? undefined : failureOf(ended);
   return { ...outcome, ...(failure !== undefined && { failure }) };
+}
+
+function partAnswer(outcome: DockerOutcome): PartAnswer {
+  const { problem, failure, timedOut } = outcome;
+  if (timedOut === true) return { ...unknownPart(problem), timedOut };
+  return failure === undefined ? { ...answerOf(outcome), known: true } : unknownPart(problem, failure);
 }

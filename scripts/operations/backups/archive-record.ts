@@ -15,9 +15,8 @@ import {
 import { writePrivateFile } from '../../lib/paths.js';
 import { openReport, type Report } from '../../lib/report.js';
 import { disputedArchives, mergeArchives } from '../../state/merge-archives.js';
-import { isUnanswered } from '../../access/docker-errors.js';
 import { runningServers, type Docker } from '../../access/docker.js';
-import { readPart } from '../../access/image/volume-reading.js';
+import { answersIn, askEach, type ContainerAnswer, type Observation } from '../../access/observation.js';
 import { readServerRecords, RecordsUnansweredError, updateServerRecord } from '../../access/server-records.js';
 import { saveFollowedKeys } from './followed-keys.js';
 
@@ -39,16 +38,22 @@ interface Usage {
   readonly silent: readonly string[];
 }
 
-/** Where the servers' backups go. Writes nothing. */
+/** usageIn() for a caller without an observation. */
 export async function askArchives({ prefix, docker, containers }: Servers): Promise<Usage> {
   const asked = containers ?? (await runningServers(prefix, docker));
-  const answers = await Promise.all(
-    asked.map(async (container) => readPart(docker, container, 'backupSettings', { deadline })),
-  );
+  return usageOf(await askEach(docker, asked, 'backupSettings', { deadline }));
+}
+
+/** Where the servers' backups go. Pure. @param containers as in Servers */
+export function usageIn(seen: Observation<'backupSettings'>, containers?: readonly string[]): Usage {
+  return usageOf(answersIn(seen, 'backupSettings', containers));
+}
+
+function usageOf(answers: readonly ContainerAnswer[]): Usage {
   return {
-    used: answers.flatMap(({ ok, stdout }) => (ok ? (archiveOf(stdout) ?? []) : [])),
-    isOff: answers.length > 0 && answers.every(({ code }) => code === 'no-backups'),
-    silent: answers.flatMap((answer, index) => (isUnanswered(answer) ? (asked[index] ?? []) : [])),
+    used: answers.flatMap((one) => (one.ok ? (archiveOf(one.stdout) ?? []) : [])),
+    isOff: answers.length > 0 && answers.every((one) => one.known && one.code === 'no-backups'),
+    silent: answers.flatMap((one) => (!one.known && one.failure === 'unanswered' ? one.container : [])),
   };
 }
 

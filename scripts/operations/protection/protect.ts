@@ -2,7 +2,7 @@
 import { definitionHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsVolume, hostPorts, volumeName } from '../../../cluster/topology.js';
-import { readPart } from '../../access/image/volume-reading.js';
+import { askParts } from '../../access/observation.js';
 import { holderLabels, readProtection, type Holder } from '../../access/protection.js';
 import { required } from '../../lib/shell.js';
 import type { Docker } from '../../access/docker.js';
@@ -101,8 +101,8 @@ async function markServers({ nodes, protectData }: HookCluster, docker: Docker):
   const command = snippets.protect(protectData);
   await Promise.all(
     nodes.map(async ({ container }) => {
-      const { ok, stdout } = await readPart(docker, container, 'protection', { deadline });
-      if (ok && (stdout !== '') === protectData) return;
+      const { protection } = await askParts(docker, container, ['protection'], { deadline });
+      if (protection.ok && (protection.stdout !== '') === protectData) return;
       const outcome = await runIn(docker, container, command, { deadline });
       required(outcome, `protectData cannot be applied: ${container}`, fix);
     }),

@@ -4,35 +4,35 @@ import type { BackupSettings } from '../../../cluster/settings/backup.js';
 import { archiveList, archiveOf } from '../../state/archives.js';
 import type { SentSettings } from '../../plan/changes.js';
 import type { Docker } from '../../access/docker.js';
-import { runIn } from '../../access/image/client.js';
-import { snippets } from '../../access/image/snippets.js';
-import { readPart } from '../../access/image/volume-reading.js';
-import { backupPlanFile, recordFile, settingsFile } from '../../access/image/paths.js';
+import type { PartAnswers } from '../../access/image/volume-reading.js';
+import { askParts } from '../../access/observation.js';
 import { orUndefined } from '../../lib/errors.js';
 
 const deadline = 10_000;
 
-/** Undefined if the server does not tell. */
+const sentParts = ['settings', 'backupSettings', 'backupPlan', 'records'] as const;
+
+/** sentSettingsOf() for a caller without an observation. */
 export async function readSentSettings(container: string, docker: Docker): Promise<SentSettings | undefined> {
-  const read = async (path: string) => runIn(docker, container, snippets.file(path), { deadline });
-  const [settings, store, plan, record] = await Promise.all([
-    read(settingsFile),
-    readPart(docker, container, 'backupSettings', { deadline }),
-    read(backupPlanFile),
-    read(recordFile('archives')),
-  ]);
+  return sentSettingsOf(await askParts(docker, container, sentParts, { deadline }));
+}
+
+/** Undefined if the server does not tell. Pure. @param parts `fromContainer` of an observed server */
+export function sentSettingsOf(parts: PartAnswers<(typeof sentParts)[number]>): SentSettings | undefined {
+  const { settings, backupSettings: store, backupPlan: plan, records } = parts;
   if (!settings.ok) return undefined;
   const reloadable = settings.stdout.trimEnd();
-  if (!store.ok) return store.code === 'no-backups' ? { reloadable, backup: undefined } : undefined;
+  if (!store.ok) return store.known && store.code === 'no-backups' ? { reloadable, backup: undefined } : undefined;
   const backup = plan.ok ? backupOf(`${store.stdout}\n${plan.stdout}`) : undefined;
-  const recipients = recipientsIn(record.stdout, archiveOf(store.stdout)?.name);
+  const recipients = recipientsIn(records.ok ? records.stdout : '', archiveOf(store.stdout)?.name);
   return backup && { reloadable, backup: { ...backup, ...(recipients !== undefined && { recipients }) } };
 }
 
 /** Those of archive `name` in the server's copy of the list of archives. The servers of a release have none. */
-function recipientsIn(record: string, name: string | undefined): readonly string[] | undefined {
-  const copy = orUndefined(() => z.object({ value: archiveList }).parse(JSON.parse(record)));
-  return copy?.value.find((archive) => archive.name === name)?.recipients;
+function recipientsIn(records: string, name: string | undefined): readonly string[] | undefined {
+  const copy = z.object({ name: z.literal('archives'), value: archiveList });
+  const archives = records.split('\n').flatMap((line) => orUndefined(() => copy.parse(JSON.parse(line)).value) ?? []);
+  return archives.find((archive) => archive.name === name)?.recipients;
 }
 
 /** The reverse of backupLines(), without the secrets. */

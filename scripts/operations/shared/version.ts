@@ -7,31 +7,43 @@ import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { majority } from '../../../cluster/quorum.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
-import { readVolumeVersion, writeVolumeVersion, type VolumeVersion } from '../../access/server-versions.js';
-import { listServerVolumes, serverVolumes } from '../../access/server-volumes.js';
+import { observe, type Observation } from '../../access/observation.js';
+import { volumeVersionsIn, writeVolumeVersion, type VolumeVersion } from '../../access/server-versions.js';
 import { changeRecord } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { newerSentence } from '../../status/version.js';
 import type { Tools } from './tools.js';
 
-/** @returns undefined if no server has one @throws UserError if that is not known */
+/** clusterVersionIn() for a caller without an observation. */
 export async function readClusterVersion(
   prefix: string,
   docker: Docker,
   objects?: ClusterObjects,
 ): Promise<string | undefined> {
-  const servers = objects === undefined ? await listServerVolumes(prefix, docker) : serverVolumes(prefix, objects);
-  const quick = await Promise.all(servers.map(async (server) => readVolumeVersion(server, docker, true)));
-  // any two majorities have a server in common
-  if (versionsIn(quick).length >= majority(servers.length)) return highestVersion(versionsIn(quick));
-  const all = await Promise.all(quick.map(async (one) => (one.known ? one : readVolumeVersion(one, docker))));
-  return versionOf(prefix, all);
+  return clusterVersionIn(
+    await observe(prefix, docker, { parts: ['version'], objects, isEnough: hasMajorityOfVersions }),
+  );
+}
+
+/** For `isEnough` of observe(). Any two majorities have a server in common. */
+export function hasMajorityOfVersions(seen: Observation<'version'>): boolean {
+  return versionsIn(volumeVersionsIn(seen)).length >= majority(seen.servers.length);
+}
+
+/** @returns undefined if no server has one @throws UserError if that is not known */
+export function clusterVersionIn(seen: Observation<'version'>): string | undefined {
+  return versionOf(seen.prefix, volumeVersionsIn(seen));
+}
+
+/** refuseNewerIn() for a caller without an observation. */
+export async function refuseNewerCluster(prefix: string, docker: Docker, objects?: ClusterObjects): Promise<void> {
+  refuseNewer(prefix, await readClusterVersion(prefix, docker, objects));
 }
 
 /** Call before anything is changed. @throws UserError naming the version to get, or why none could be read */
-export async function refuseNewerCluster(prefix: string, docker: Docker, objects?: ClusterObjects): Promise<void> {
-  refuseNewer(prefix, await readClusterVersion(prefix, docker, objects));
+export function refuseNewerIn(seen: Observation<'version'>): void {
+  refuseNewer(seen.prefix, clusterVersionIn(seen));
 }
 
 /** Whether a program of version `program` refuses to change the cluster. */
@@ -39,9 +51,20 @@ export function isNewerCluster(version: string | undefined, program: string): ve
   return version !== undefined && compareVersions(version, program) > 0;
 }
 
+/** Whether recordVersion() has nothing to do: every declared server and cluster.json have this program's version. */
+export function isVersionRecorded({ nodes }: Pick<HookCluster, 'nodes'>, seen: Observation<'version'>): boolean {
+  const [found, version] = [volumeVersionsIn(seen), programVersion()];
+  const staying = found.filter(({ id }) => nodes.some((node) => node.id === id));
+  return (
+    highestVersion(versionsIn(found)) === version &&
+    staying.every((one) => one.known && one.version === version) &&
+    readRecord(recordPath(projectDirectory, seen.prefix)).version === version
+  );
+}
+
 /**
  * Records this program's version in the existing volumes of the declared servers, and in cluster.json. It can be
- * repeated, and never lowers a version.
+ * repeated, and never lowers a version, because it reads them again.
  *
  * @throws UserError if the cluster is newer, or no majority of those volumes takes it
  */
@@ -49,8 +72,7 @@ export async function recordVersion(
   { prefix, nodes, server }: Pick<HookCluster, 'prefix' | 'nodes' | 'server'>,
   { docker, report }: Tools,
 ): Promise<void> {
-  const servers = await listServerVolumes(prefix, docker, server.image);
-  const found = await Promise.all(servers.map(async (one) => readVolumeVersion(one, docker)));
+  const found = volumeVersionsIn(await observe(prefix, docker, { parts: ['version'], image: server.image }));
   refuseNewer(prefix, versionOf(prefix, found));
   const staying = found.filter(({ id }) => nodes.some((node) => node.id === id));
   if (staying.length === 0) return;

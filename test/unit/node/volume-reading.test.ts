@@ -6,8 +6,8 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { failureOf } from '../../../scripts/access/docker-errors.js';
 import type { Docker } from '../../../scripts/access/docker.js';
 import { volumeDirectory } from '../../../scripts/access/image/paths.js';
-import { readPart, together } from '../../../scripts/access/image/volume-reading.js';
-import { withOneReading } from '../../../scripts/lib/one-reading.js';
+import { allParts, fileParts, requestFor } from '../../../scripts/access/image/volume-reading.js';
+import { askParts } from '../../../scripts/access/observation.js';
 import { outcomeOf } from '../../../scripts/lib/shell.js';
 import { NodeShell, script, volume } from './node-shell.js';
 
@@ -51,18 +51,14 @@ function dockerOf(arriving = (output: string) => output): Docker {
   return { exec } as Docker;
 }
 
-async function readAll(docker = dockerOf()) {
-  const options = { deadline, withVerifiers: true };
-  const read = together.map(async (part) => [part, await readPart(docker, 'server', part, options)] as const);
-  return Object.fromEntries(await Promise.all(read));
-}
+const asking = { deadline, verifiersWait: 30 };
 
 async function expectAsSingly() {
-  const inPass = await withOneReading(readAll);
+  const together = await askParts(dockerOf(), 'server', allParts, asking);
   expect(commands).toBe(1);
-  expect(inPass).toEqual(await readAll());
-  expect(commands).toBe(1 + together.length);
-  return inPass;
+  for (const part of allParts)
+    expect(await askParts(dockerOf(), 'server', [part], asking)).toEqual({ [part]: together[part] });
+  return together;
 }
 
 it('gives all parts by one command, also those after one that fails', async () => {
@@ -74,6 +70,7 @@ it('gives all parts by one command, also those after one that fails', async () =
     backupSettings: { ok: false, code: 'no-backups', problem: 'pgraft-node: this node has no backup settings' },
     tls: { ok: true },
     access: { ok: true },
+    state: { ok: true, stdout: expect.stringContaining('configured=yes\n') as unknown },
     secrets: { ok: true, stdout: expect.stringMatching(/^raft\.key [^]*^roles \w/m) as unknown },
   });
 });
@@ -85,9 +82,16 @@ it('keeps the NUL bytes of a damaged file', async () => {
 });
 
 it('takes no part for empty that an answer has lost', async () => {
-  const cut = dockerOf((output) => output.slice(0, output.indexOf('protected') + 'prot'.length));
-  const parts = await withOneReading(async () => readAll(cut));
-  expect(parts['version']).toMatchObject({ ok: true, stdout: '0.2.0\n' });
-  for (const part of together.slice(together.indexOf('protection')))
-    expect(parts[part], part).toMatchObject({ ok: false, stdout: '', failure: 'unanswered' });
+  const cut = dockerOf((output) => output.slice(0, output.indexOf('protected\n') + 'prot'.length));
+  const parts = await askParts(cut, 'server', allParts, asking);
+  expect(parts.version).toMatchObject({ ok: true, stdout: '0.2.0\n' });
+  for (const part of allParts.slice(allParts.indexOf('protection')))
+    expect(parts[part], part).toMatchObject({ known: false, failure: 'unanswered' });
+});
+
+it('gives the files with a plain shell, as in a temporary container', async () => {
+  const { words } = requestFor(fileParts);
+  expect(words).toEqual(['sh']);
+  const whole = await askParts(dockerOf(), 'server', allParts, asking);
+  expect(whole).toMatchObject(await askParts(dockerOf(), 'server', fileParts, asking));
 });

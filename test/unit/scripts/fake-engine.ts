@@ -7,7 +7,7 @@ import { clusterLabel, definitionLabel, hostPorts, nodeLabel } from '../../../cl
 import { reportVariable } from '../../../cluster/report-replicas.js';
 import { holderLabels } from '../../../scripts/access/protection.js';
 import type { Transport } from '../../../scripts/access/transport.js';
-import { partCommands, together, type Part } from '../../../scripts/access/image/volume-reading.js';
+import { partCommands, type Part } from '../../../scripts/access/image/volume-reading.js';
 import { systemClock } from '../../../scripts/lib/clock.js';
 import { messageOf } from '../../../scripts/lib/errors.js';
 import type { Ended } from '../../../scripts/lib/shell.js';
@@ -71,7 +71,7 @@ function docker(world: FakeWorld, args: readonly string[], input: string): strin
   const after = (option: string) => args[args.indexOf(option) + 1] ?? '';
   if (verb === 'exec') {
     const server = world.server(rest[1]);
-    if (server.condition === 'running' && rest.join(' ').endsWith(' bash')) return wholeReading(world, server, input);
+    if (server.condition === 'running' && / (ba)?sh$/.test(rest.join(' '))) return wholeReading(world, server, input);
     if (server.condition === 'running') return execute(world, server, rest.slice(2), input);
     if (server.condition === 'silent') return silence;
     const cause = server.condition === 'stopped' ? 'container it is not running' : 'No such container: it';
@@ -106,7 +106,10 @@ function docker(world: FakeWorld, args: readonly string[], input: string): strin
   const server = world.server(after('--volume').split(':')[0]);
   const program = args.includes('--entrypoint') ? after('--entrypoint') : 'pgraft-node';
   const command = args.slice(args.findIndex((arg) => arg.startsWith('postgres-pgraft:')) + 1);
-  return server.condition === 'silent' ? silence : execute(world, server, [program, ...command], input);
+  if (server.condition === 'silent') return silence;
+  return command.length === 0
+    ? wholeReading(world, server, input)
+    : execute(world, server, [program, ...command], input);
 }
 
 /** The answers to the four commands of `docker.objects()`. */
@@ -122,16 +125,17 @@ function listing(world: FakeWorld, [kind, verb, ...rest]: readonly string[]): st
 }
 
 function wholeReading(world: FakeWorld, server: FakeServer, script: string): string {
-  const separator = /printf '([^%]+)%s/.exec(script)?.[1] ?? '';
+  const separator = /printf '([^%']+)%s/.exec(script)?.[1] ?? '';
+  const parts = [...script.matchAll(new RegExp(`^printf '(\\w+)${separator}'`, 'gm'))].map(([, part]) => part as Part);
   const answer = (part: Part) => {
     try {
-      return [execute(world, server, partCommands()[part], ''), '0', ''];
+      return [part, execute(world, server, partCommands()[part], ''), '0', ''];
     } catch (error) {
-      if (error instanceof Failure) return ['', '1', `pgraft-node: ${error.message}`];
+      if (error instanceof Failure) return [part, '', '1', `pgraft-node: ${error.message}`];
       throw error;
     }
   };
-  return [...together.flatMap(answer), ''].join(separator);
+  return [...parts.flatMap(answer), ''].join(separator);
 }
 
 /** One row stands for all containers of the cluster. */

@@ -1,5 +1,6 @@
 /** What the commands in a container of a FakeSite do, by the rules of images/server/node. */
 import { parseConfLines } from '../../../cluster/settings/postgres.js';
+import { backupPlanFile, settingsFile } from '../../../scripts/access/image/paths.js';
 import { lsnOf, positionOf } from '../../../scripts/lib/lsn.js';
 import { verifierOf } from '../../../scripts/lib/verifier.js';
 import { archiveIn, Failure, type FakeArchive, type FakeServer } from './fake-site.js';
@@ -30,6 +31,8 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
     return server.follower?.hasReader ? change('end readers', () => (followerOf(server).hasReader = false)) : '';
   if (words.includes('pg_basebackup')) return world.read(server, words.join(' '), () => checksumWarnings(server));
   if (program === 'psql') return words.includes('checkpoint') ? '' : JSON.stringify(factsOf(server));
+  if (program === 'cat' && option === settingsFile) return server.reloadable;
+  if (program === 'cat' && option === backupPlanFile) return server.backup.replace(/^repo1-.*\n/gm, '');
   if (program === 'vacuumdb') return change(program);
   if (program.endsWith('pg_dumpall')) return '';
   if (program === 'touch') return change('mark as protected', () => files.set(option ?? '', ''));
@@ -129,6 +132,7 @@ function node(world: FakeWorld, server: FakeServer, words: readonly string[], in
       if (step === 'backup' && server.backup === '') throw new Failure('this server has no backup settings');
       return step === 'backup' ? server.backup : '';
     case 'settings':
+      return change(() => void (server.reloadable = input));
     case 'store-passwords':
     case 'keep-recovery-files':
       return change();

@@ -66,6 +66,8 @@ export class FakeServer {
   /** The lines of its backup settings. */
   backup = '';
   access = '';
+  /** The settings that need no restart, as they were sent last. */
+  reloadable = '';
   /** The files with a wrong checksum in block 3. */
   readonly damaged: string[] = [];
   /** The lines of `takeover status`; undefined for an older image. */
@@ -115,7 +117,14 @@ export class FakeServer {
     this.files.clear();
     this.fencedBy = undefined;
     Object.assign(this, { isConfigured: false, system: undefined, wal: 0, group: undefined, follower: undefined });
-    Object.assign(this, { backup: '', access: '', isDemoted: false, upgrade: undefined, seed: undefined });
+    Object.assign(this, {
+      backup: '',
+      access: '',
+      reloadable: '',
+      isDemoted: false,
+      upgrade: undefined,
+      seed: undefined,
+    });
   }
 
   /** @param initialCluster as the servers get it: a place for each id */

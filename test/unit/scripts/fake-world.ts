@@ -120,7 +120,10 @@ export class FakeWorld {
     const site = new FakeSite(prefix, { postgresPort: 5432 + 100 * this.sites.length, ...context });
     this.sites.push(site);
     site.store(declarationRecord, { version: programVersion(), ...lastingPart(site.declaration) });
-    for (const { files } of site.servers) files.set(versionFile, programVersion());
+    for (const server of site.servers) {
+      server.files.set(versionFile, programVersion());
+      server.reloadable = site.cluster.reloadable;
+    }
     return site;
   }
 

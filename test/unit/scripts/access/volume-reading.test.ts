@@ -3,12 +3,10 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { DockerOutcome } from '../../../../scripts/access/docker-errors.js';
 import type { Docker } from '../../../../scripts/access/docker.js';
 import { parseHeld } from '../../../../scripts/access/held-secrets.js';
 import { volumeDirectory } from '../../../../scripts/access/image/paths.js';
-import { readPart } from '../../../../scripts/access/image/volume-reading.js';
-import { withOneReading } from '../../../../scripts/lib/one-reading.js';
+import { askParts } from '../../../../scripts/access/observation.js';
 
 const deadline = 15_000;
 
@@ -38,30 +36,13 @@ function slowServer() {
   return { docker, hasAnswered: () => existsSync(join(directory, 'answered')) };
 }
 
-describe('the reading of a volume in a pass', () => {
-  it('waits for a slow PostgreSQL only to get the verifiers', async () => {
+describe('the reading of a volume', () => {
+  it('waits for a slow PostgreSQL only if the verifiers are asked for', async () => {
     const { docker, hasAnswered } = slowServer();
-    await withOneReading(async () => {
-      expect(await readPart(docker, 'it', 'records', { deadline })).toMatchObject({ ok: true });
-      expect(hasAnswered()).toBe(false);
-      const { stdout } = await readPart(docker, 'it', 'secrets', { deadline, withVerifiers: true });
-      expect(parseHeld('it', stdout).verifiers).toEqual({ app: 'its' });
-    });
+    const parts = ['records', 'secrets'] as const;
+    expect(await askParts(docker, 'it', parts, { deadline })).toMatchObject({ records: { ok: true } });
+    expect(hasAnswered()).toBe(false);
+    const { secrets } = await askParts(docker, 'it', parts, { deadline, verifiersWait: 5 });
+    expect(parseHeld('it', secrets.ok ? secrets.stdout : '').verifiers).toEqual({ app: 'its' });
   }, 15_000);
-
-  it('of a server that hangs is given up on request, although another caller began it', async () => {
-    const commands: ((outcome: DockerOutcome) => void)[] = [];
-    const docker = dockerWith(async () => new Promise((resolve) => commands.push(resolve)));
-    const rest = new AbortController();
-    await withOneReading(async () => {
-      const patient = readPart(docker, 'it', 'version', { deadline });
-      const hasty = readPart(docker, 'it', 'records', { deadline, end: rest.signal });
-      rest.abort();
-      expect(await Promise.race([hasty, new Promise(setImmediate)])).toMatchObject({ ok: false });
-      commands[0]?.({ ok: false, stdout: '', problem: 'late', failure: 'unanswered' });
-      await patient;
-      await new Promise(setImmediate);
-      expect(commands).toHaveLength(1);
-    });
-  });
 });
