@@ -170,8 +170,7 @@ export function openDocker(engines: Engines = openEngines()): Docker {
       return found;
     },
     async exec(container, command, options) {
-      const what = `docker exec ${container} ${command.join(' ')}`;
-      return engines.engineOf(container).run(['exec', '--interactive', container, ...command], options, what);
+      return engines.engineOf(container).exec(container, command, options);
     },
     async start(containers) {
       const fix = (docker: string) =>
@@ -247,17 +246,16 @@ export async function listCluster(prefix: string, { engines, machines }: Engines
 }
 
 async function objectsOn(engine: Engine, prefix: string): Promise<ClusterObjects> {
-  const filter = ['--filter', `label=${clusterLabel}=${prefix}`];
+  const labelled = { label: [`${clusterLabel}=${prefix}`] };
   const [containers, volumes, networks] = await Promise.all([
-    engine.rows(['container', 'ls', '--all', '--quiet', '--no-trunc', ...filter]),
-    engine.rows(['volume', 'ls', '--quiet', ...filter]),
+    engine.containers(labelled).then(async (listed) => engine.inspect(listed.map(({ id }) => id))),
+    engine.volumeNames(labelled),
     // unfiltered, because a network without the label is not gone
-    engine.rows(['network', 'ls', '--no-trunc', '--format', `{{.Name}}\t{{.ID}}\t{{.Label "${clusterLabel}"}}`]),
+    engine.networks({}, { cluster: clusterLabel }),
   ]);
-  const json = containers.length === 0 ? '[]' : await engine.inspect(containers.flat());
-  const ids = new Map(networks.map(([name = '', id = '']) => [name, id]));
-  const own = networks.filter(([, , cluster]) => cluster === prefix).map(([name = '']) => name);
-  return { ...readContainers(json, ids, engine.machine?.id), volumes: volumes.flat(), networks: own };
+  const ids = new Map(networks.map(({ name, id }) => [name, id]));
+  const own = networks.filter(({ labels }) => labels.cluster === prefix).map(({ name }) => name);
+  return { ...readContainers(containers, ids, engine.machine?.id), volumes, networks: own };
 }
 
 const binding = z.object({ HostIp: z.string(), HostPort: z.string() });
@@ -288,9 +286,9 @@ type Containers = Pick<ClusterObjects, 'containers' | 'exporter'> & Required<Pic
 /** The ids of the engine's networks, by name. */
 type NetworkIds = ReadonlyMap<string, string>;
 
-/** Containers from the JSON of `docker container inspect`, servers in the order of their nodes. */
-export function readContainers(json: string, networks: NetworkIds, machine?: number): Containers {
-  const result = z.array(inspected).safeParse(JSON.parse(json));
+/** Containers from the answer of Engine.inspect(), servers in the order of their nodes. */
+export function readContainers(answer: readonly unknown[], networks: NetworkIds, machine?: number): Containers {
+  const result = z.array(inspected).safeParse(answer);
   if (!result.success) {
     throw new UserError(
       `this version of pgraft-cluster cannot read the answer of docker inspect: ${z.prettifyError(result.error)}\nTry a newer pgraft-cluster, or report this message with the output of docker version`,

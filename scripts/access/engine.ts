@@ -7,10 +7,11 @@ import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import type { Machine } from '../../cluster/hosts.js';
+import { isCancellable } from '../lib/cancellation.js';
 import { waitForExit } from '../lib/command.js';
 import { UserError, type InterruptedError } from '../lib/errors.js';
 import { mayChange, shared } from '../lib/one-reading.js';
-import { outcomeOf, required } from '../lib/shell.js';
+import { outcomeOf, required, type Ended } from '../lib/shell.js';
 import {
   dockerAt,
   engineFix,
@@ -21,6 +22,16 @@ import {
   UnreachableError,
   type DockerOutcome,
 } from './docker-errors.js';
+import { attempt, type Attempt, type EngineApi } from './engine-api.js';
+import {
+  containersFromDocker,
+  networksFromDocker,
+  volumesFromDocker,
+  type Filters,
+  type LabelNames,
+  type Listed,
+  type ListedContainer,
+} from './engine-lists.js';
 import { nodeErrorIn } from './node-error.js';
 import { loginCommand } from './ssh-command.js';
 import { runArguments, type TemporaryContainer } from './temporary-container.js';
@@ -84,13 +95,19 @@ export class Engine {
     const deadline = deadlineOn(this, options.deadline);
     const subject = args[0] === 'exec' ? 'servers' : 'engines';
     const ended = await mayChange(subject, async () => this.transport.run(args, { ...options, deadline }));
-    const outcome = outcomeOf(ended, what, deadline);
-    if (outcome.ok) return outcome;
-    const isExitUnknown = ended.exitCode === unknownExitCode && ended.stderr.trim() === '';
-    const problem = isExitUnknown ? await this.whyUnreachable() : this.accessProblem(outcome.problem);
-    if (problem !== undefined) throw new UnreachableError(problem);
-    const failure = outcome.timedOut === true ? 'unanswered' : failureOf(ended);
-    return { ...outcome, ...(failure !== undefined && { failure }) };
+    return this.interpret(ended, what, deadline);
+  }
+
+  /** Runs a command in a container. A command that may have begun is never repeated. */
+  async exec(container: string, command: readonly string[], options: RunOptions): Promise<DockerOutcome> {
+    const what = `docker exec ${container} ${command.join(' ')}`;
+    const deadline = deadlineOn(this, options.deadline);
+    const direct = await mayChange('servers', async () =>
+      this.tryApi({ ...options, deadline }, async (api) => api.exec(container, command, options.input ?? '')),
+    );
+    if (direct?.isStopped === true) return this.interpret(killed(direct, direct.answer?.stdout), what, deadline);
+    if (direct?.answer === undefined) return this.run(['exec', '--interactive', container, ...command], options, what);
+    return this.interpret({ ...direct.answer, signal: null, duration: direct.duration }, what, deadline);
   }
 
   /** Starts `docker <args>` with pipes, and leaves its end to the caller. */
@@ -126,19 +143,76 @@ export class Engine {
       .map((line) => line.split('\t'));
   }
 
-  /** The JSON of `docker container inspect`, without the containers that the engine says are gone. */
-  async inspect(containers: readonly string[]): Promise<string> {
-    // whatever the error, docker prints a valid list of the other containers
-    return (await this.query(['container', 'inspect', ...containers], { mayBeAbsent: true })).stdout;
+  /** In every state, the newest first. */
+  async containers<Key extends string = never>(
+    filters: Filters,
+    labels = {} as LabelNames<Key>,
+  ): Promise<readonly ListedContainer<Key>[]> {
+    return this.ask(
+      ['containers', filters, labels],
+      async (api) => api.containers(filters, labels),
+      async () => containersFromDocker(this.rows.bind(this), filters, labels),
+    );
+  }
+
+  async volumes<Key extends string = never>(
+    filters: Filters,
+    labels = {} as LabelNames<Key>,
+  ): Promise<readonly Listed<Key>[]> {
+    return this.ask(
+      ['volumes', filters, labels],
+      async (api) => api.volumes(filters, labels),
+      async () => volumesFromDocker(this.rows.bind(this), filters, labels),
+    );
+  }
+
+  async networks<Key extends string = never>(
+    filters: Filters,
+    labels = {} as LabelNames<Key>,
+  ): Promise<readonly Listed<Key>[]> {
+    return this.ask(
+      ['networks', filters, labels],
+      async (api) => api.networks(filters, labels),
+      async () => networksFromDocker(this.rows.bind(this), filters, labels),
+    );
+  }
+
+  async volumeNames(filters: Filters): Promise<string[]> {
+    return (await this.volumes(filters)).map(({ name }) => name);
+  }
+
+  /** What `docker container inspect` says about each container, without those that the engine says are gone. */
+  async inspect(containers: readonly string[]): Promise<readonly unknown[]> {
+    if (containers.length === 0) return [];
+    const args = ['container', 'inspect', ...containers];
+    return this.ask(
+      ['inspect', containers],
+      async (api) => Promise.all(containers.map(async (container) => api.inspectContainer(container))),
+      // whatever the error, docker prints a valid list of the other containers
+      async () => JSON.parse((await this.query(args, { mayBeAbsent: true })).stdout) as unknown[],
+    );
+  }
+
+  /** What `docker info` says. */
+  async info(): Promise<unknown> {
+    return this.ask(
+      ['info'],
+      async (api) => api.info(),
+      async () => JSON.parse((await this.query(['info', '--format', '{{json .}}'])).stdout) as unknown,
+    );
   }
 
   async hasImage(tag: string): Promise<boolean> {
     // `image ls` goes through all of the engine's images
-    return (await this.query(['image', 'inspect', '--format', '{{.Id}}', tag], { mayBeAbsent: true })).ok;
+    return this.ask(
+      ['image', tag],
+      async (api) => api.inspectImage(tag).then(() => true),
+      async () => (await this.query(['image', 'inspect', '--format', '{{.Id}}', tag], { mayBeAbsent: true })).ok,
+    );
   }
 
   async hasVolume(name: string): Promise<boolean> {
-    return (await this.rows(['volume', 'ls', '--quiet', '--filter', `name=${name}`])).flat().includes(name);
+    return (await this.volumeNames({ name: [name] })).includes(name);
   }
 
   /** @param label `name=value` */
@@ -231,6 +305,41 @@ export class Engine {
     return engineProblem(this.name, problem, this.transport.otherEngine?.());
   }
 
+  /** @throws UnreachableError if the failure is the engine's */
+  private async interpret(ended: Ended, what: string, deadline: number): Promise<DockerOutcome> {
+    const outcome = outcomeOf(ended, what, deadline);
+    if (outcome.ok) return outcome;
+    const isExitUnknown = ended.exitCode === unknownExitCode && ended.stderr.trim() === '';
+    const problem = isExitUnknown ? await this.whyUnreachable() : this.accessProblem(outcome.problem);
+    if (problem !== undefined) throw new UnreachableError(problem);
+    const failure = outcome.timedOut === true ? 'unanswered' : failureOf(ended);
+    return { ...outcome, ...(failure !== undefined && { failure }) };
+  }
+
+  /** @returns undefined if only `docker` can make the request */
+  private async tryApi<T>(
+    options: RunOptions,
+    request: (api: EngineApi) => Promise<T>,
+  ): Promise<Attempt<T> | undefined> {
+    // a command that outlives Ctrl-C relies on that signal to end the docker that it waits for
+    if (options.onOutput !== undefined || options.onErrors !== undefined || isCancellable()) return undefined;
+    const socket = await this.transport.apiSocket?.();
+    return socket === undefined ? undefined : attempt(socket, options, request);
+  }
+
+  /** A request that the API fails is repeated by `docker`, so that every error and every absence is in docker's words. */
+  private async ask<T>(
+    question: readonly unknown[],
+    request: (api: EngineApi) => Promise<T>,
+    throughDocker: () => Promise<T>,
+  ): Promise<T> {
+    return shared('engines', JSON.stringify([this.name, ...question]), async () => {
+      const direct = await this.tryApi({ deadline: deadlines.query }, request);
+      if (direct?.isStopped !== true) return direct?.answer ?? throughDocker();
+      throw new UnreachableError(silence(this.name, `a request took longer than ${deadlines.query} ms`, this.fix));
+    });
+  }
+
   /** @throws UnreachableError at any failure but an absence that the caller expects */
   private async query(args: readonly string[], { mayBeAbsent = false } = {}): Promise<DockerOutcome> {
     return shared('engines', [this.name, ...args].join(' '), async () => {
@@ -239,4 +348,9 @@ export class Engine {
       throw new UnreachableError(silence(this.name, outcome.problem, this.fix));
     });
   }
+}
+
+/** A request that was stopped ends like a docker process that was. */
+function killed({ duration }: Attempt<unknown>, stdout = ''): Ended {
+  return { exitCode: null, signal: 'SIGKILL', stdout, stderr: '', duration };
 }

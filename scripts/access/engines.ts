@@ -1,11 +1,10 @@
 /** Which engines a cluster runs on, and which of them has what. Nothing else decides that. */
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { isActive, isLost, machineIdOf, machineName, type Machine } from '../../cluster/hosts.js';
-import { apiTransport } from './api-transport.js';
 import { declaredMachines } from './declared-machines.js';
 import { Engine } from './engine.js';
 import { absentTransport, sshTransport } from './ssh-transport.js';
-import { localTransport, type Transport } from './transport.js';
+import { directTransport, type Transport } from './transport.js';
 
 export interface Engines {
   /** The first also does the work that belongs to no server. Those of leaving machines come last; lost ones have none. */
@@ -27,7 +26,7 @@ export function openEngines(engine?: Engine): Engines {
 
 /** The engine of this machine, whether or not the cluster runs on it. */
 export function localEngine(): Engine {
-  return new Engine('Docker', apiTransport(localTransport()));
+  return new Engine('Docker', directTransport());
 }
 
 /** Nothing is started before an engine is used. @param machines undefined for a cluster on the local engine */
@@ -88,12 +87,12 @@ export async function answeringEngines<T extends Engines>(all: T): Promise<T> {
   return onlyEngines(all, (engine) => problems[all.engines.indexOf(engine)] === undefined);
 }
 
-/** The rows of a query from all engines. @throws UnreachableError unless all answer */
-export async function rowsOfAll(
+/** One list of what `list` finds on each engine. @throws UnreachableError unless all answer */
+export async function fromAll<T>(
   { engines }: { readonly engines: readonly Engine[] },
-  args: readonly string[],
-): Promise<string[][]> {
-  return (await Promise.all(engines.map(async (engine) => engine.rows(args)))).flat();
+  list: (engine: Engine) => Promise<readonly T[]>,
+): Promise<T[]> {
+  return (await Promise.all(engines.map(list))).flat();
 }
 
 /** Whether every engine that is to run it has the image. @throws UnreachableError unless all answer */

@@ -5,7 +5,7 @@
 import { clusterLabel } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
 import { dockerOn } from './engine.js';
-import { rowsOfAll, type Engines } from './engines.js';
+import { fromAll, type Engines } from './engines.js';
 
 /** A holder lacks the cluster's own label, so that nothing takes it for a server or a leftover. */
 export const holderLabels = {
@@ -62,7 +62,7 @@ export async function refuseWhileProtected(
   );
   const byHand = `If it can no longer be deployed, as after the loss of its data, leave the deploy out, and remove the containers that protect its volumes by hand: ${removals.join('; ')}`;
   if (protectData) {
-    const volumes = await rowsOfAll(docker, ['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
+    const volumes = await fromAll(docker, async (engine) => engine.volumes({ label: [`${clusterLabel}=${prefix}`] }));
     if (held.length + volumes.length === 0) return;
     const state = docker.machines === undefined ? 'set' : 'on, as it is by default with hosts';
     const rest = held.length === 0 ? 'then destroy again' : `deploy that, then destroy again. ${byHand}`;
@@ -75,11 +75,9 @@ export async function refuseWhileProtected(
 }
 
 async function listHolders(label: string, docker: Engines): Promise<Holder[]> {
-  const labels = [holderLabels.prefix, holderLabels.volume, holderLabels.ports].map((name) => `{{.Label "${name}"}}`);
-  const format = ['{{.Names}}', '{{.State}}', ...labels].join('\t');
-  const rows = await rowsOfAll(docker, ['ps', '--all', '--filter', `label=${label}`, '--format', format]);
-  return rows.map(([container = '', state, prefix = '', volume = '', ports = '']) => ({
-    container,
+  const holders = await fromAll(docker, async (engine) => engine.containers({ label: [label] }, holderLabels));
+  return holders.map(({ name, state, labels: { prefix, volume, ports } }) => ({
+    container: name,
     prefix,
     volume,
     ports: (ports.match(/\d+/g) ?? []).map(Number),

@@ -11,7 +11,7 @@ export const imageKinds = ['server', 'pooler', 'exporter'] as const;
 /** What messages call the containers that run an image. */
 export const imageUsers = { server: 'servers', pooler: 'poolers', exporter: 'exporter' } as const;
 
-const labels = { server: nodeLabel, pooler: poolerLabel, exporter: exporterLabel };
+const labelNames = { server: nodeLabel, pooler: poolerLabel, exporter: exporterLabel, packages: packagesLabel };
 
 export interface RunningImage {
   readonly kind: ImageKind;
@@ -24,13 +24,10 @@ export interface RunningImage {
 
 /** Each image once, also of stopped containers. @throws UnreachableError */
 export async function imagesOn(engine: Engine, prefix: string): Promise<RunningImage[]> {
-  const columns = [...imageKinds.map((kind) => labels[kind]), packagesLabel];
-  const format = ['{{.Image}}', ...columns.map((label) => `{{.Label "${label}"}}`)].join('\t');
-  const filter = `label=${clusterLabel}=${prefix}`;
-  const rows = await engine.rows(['container', 'ls', '--all', '--no-trunc', '--filter', filter, '--format', format]);
-  return imageKinds.flatMap((kind, index) => {
-    const ofKind = rows.filter(([, ...values]) => Boolean(values[index]));
-    const images = new Map(ofKind.map(([image = '', ...values]) => [image, values[imageKinds.length] ?? '']));
+  const containers = await engine.containers({ label: [`${clusterLabel}=${prefix}`] }, labelNames);
+  return imageKinds.flatMap((kind) => {
+    const ofKind = containers.filter(({ labels }) => labels[kind] !== '');
+    const images = new Map(ofKind.map(({ image, labels }) => [image, labels.packages]));
     return [...images].map(([image, list]) => ({ kind, image, packages: list.split(',').filter(Boolean), engine }));
   });
 }

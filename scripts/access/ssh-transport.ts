@@ -3,12 +3,11 @@ import { Socket } from 'node:net';
 import { versionFix } from '../../base/docker.mjs';
 import { addressOf } from '../../cluster/endpoints.js';
 import { machineName, type Machine } from '../../cluster/hosts.js';
-import { $, outcomeOf } from '../lib/shell.js';
-import { apiTransport } from './api-transport.js';
+import { outcomeOf } from '../lib/shell.js';
 import { engineProblem, UnreachableError } from './docker-errors.js';
 import { loginCommand } from './ssh-command.js';
 import { dockerSocket, tunnelTo, type Tunnel } from './ssh-tunnel.js';
-import { localTransport, type Transport } from './transport.js';
+import { directTransport, type Transport } from './transport.js';
 
 /** These would choose another engine, or have docker speak TLS to the socket. */
 const ofOtherEngines = ['DOCKER_CONTEXT', 'DOCKER_TLS', 'DOCKER_TLS_VERIFY', 'DOCKER_CERT_PATH'];
@@ -47,6 +46,7 @@ export function sshTransport(machine: Machine, tunnel: Tunnel = tunnelTo(machine
       );
       return socket;
     },
+    apiSocket: async () => transportAt(await tunnel.open()).apiSocket?.(),
     async open() {
       await tunnel.open();
     },
@@ -68,6 +68,5 @@ export function absentTransport(problem: string): Transport {
 
 function transportAt(socket: string): Transport {
   const kept = Object.entries(process.env).filter(([name]) => !ofOtherEngines.includes(name));
-  const env = { ...Object.fromEntries(kept), DOCKER_HOST: `unix://${socket}` };
-  return apiTransport(localTransport($, env), env);
+  return directTransport({ ...Object.fromEntries(kept), DOCKER_HOST: `unix://${socket}` });
 }

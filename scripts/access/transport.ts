@@ -1,7 +1,7 @@
 /** The way to an engine and its machine. No other module starts `docker`, and only those for SSH and the Engine API open connections too. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
-import { ignoredContext } from '../../cluster/docker-engine.js';
+import { engineSocket, ignoredContext } from '../../cluster/docker-engine.js';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { $, killCommand, quote, type Ended, type Outcome, type Shell } from '../lib/shell.js';
 
@@ -27,12 +27,19 @@ export interface Transport {
   spawn(args: readonly string[], options: Pick<SpawnOptions, 'stdio' | 'detached'>): ChildProcess;
   /** Begins to connect to a port that the engine's machine publishes. */
   connect(endpoint: Endpoint): Socket;
+  /** The Unix socket at which the engine takes requests without `docker`. @default - it has none */
+  apiSocket?(): Promise<string | undefined>;
   /** Prepares the way, which spawn() cannot wait for. @default - there is nothing to prepare */
   open?(): Promise<void>;
   /** Runs a script of the POSIX shell on the engine's machine. @default - that is this machine */
   shell?(script: string, deadline: number): Promise<Outcome>;
   /** How to reach the engine that the user probably means. @default - that is this one */
   otherEngine?(): string | undefined;
+}
+
+/** Like localTransport(), and with the engine's socket if `docker` would use a plain one. */
+export function directTransport(env?: NodeJS.ProcessEnv): Transport {
+  return { ...localTransport($, env), apiSocket: async () => Promise.resolve(engineSocket(env ?? process.env)) };
 }
 
 /**

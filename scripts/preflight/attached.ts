@@ -2,6 +2,7 @@
 import { clusterLabel, networkName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
 import { dockerOn, type Engine } from '../access/engine.js';
+import { upStates, type Filters } from '../access/engine-lists.js';
 import type { Engines } from '../access/engines.js';
 
 export interface Attached {
@@ -22,17 +23,18 @@ export async function refuseWhileAttached(prefix: string, { engines }: Engines):
 }
 
 async function attachedOn(engine: Engine, prefix: string): Promise<Attached[]> {
-  const usersOf = async (kind: Attached['kind'], name: string, more: readonly string[]): Promise<Attached[]> => {
-    const format = `{{.Names}}\t{{.Label "${clusterLabel}"}}`;
-    const rows = await engine.rows(['ps', '--all', '--filter', `${kind}=${name}`, ...more, '--format', format]);
-    return rows.flatMap(([container = '', cluster]) => (cluster === prefix ? [] : [{ container, kind, name }]));
+  const usersOf = async (kind: Attached['kind'], name: string, filters: Filters): Promise<Attached[]> => {
+    const users = await engine.containers(filters, { cluster: clusterLabel });
+    return users
+      .filter(({ labels }) => labels.cluster !== prefix)
+      .map((user) => ({ container: user.name, kind, name }));
   };
-  const volumes = await engine.rows(['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
-  // a stopped container blocks the removal of a volume, but not of a network
-  const up = ['running', 'paused', 'restarting'].flatMap((status) => ['--filter', `status=${status}`]);
+  const volumes = await engine.volumeNames({ label: [`${clusterLabel}=${prefix}`] });
+  const network = networkName(prefix);
   const attached = await Promise.all([
-    usersOf('network', networkName(prefix), up),
-    ...volumes.flat().map(async (volume) => usersOf('volume', volume, [])),
+    // a stopped container blocks the removal of a volume, but not of a network
+    usersOf('network', network, { network: [network], status: upStates }),
+    ...volumes.map(async (volume) => usersOf('volume', volume, { volume: [volume] })),
   ]);
   return attached.flat();
 }

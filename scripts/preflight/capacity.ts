@@ -122,8 +122,7 @@ export function missingOf(
 }
 
 async function readCapacity(engine: Engine): Promise<Capacity> {
-  const [json = ''] = (await engine.rows(['info', '--format', '{{json .}}'])).flat();
-  const machine = info.parse(JSON.parse(json));
+  const machine = info.parse(await engine.info());
   const local = engine.machine === undefined && machine.Name === hostname() && machine.MemTotal === totalmem();
   return {
     memory: mebibytes(machine.MemTotal),

@@ -13,9 +13,10 @@ import { projectDirectory } from '../lib/paths.js';
 import { protectedPorts } from '../access/protection.js';
 import { $ } from '../lib/shell.js';
 import { deployedIds } from '../state/terraform-state.js';
-import { onTheirEngines, rowsOfAll, type Engines } from '../access/engines.js';
+import { fromAll, onTheirEngines, type Engines } from '../access/engines.js';
 import { dockerAt } from '../access/docker-errors.js';
 import type { Engine } from '../access/engine.js';
+import type { Listed } from '../access/engine-lists.js';
 import { isListenedOn, listenersOn } from '../access/machine-facts.js';
 import { boundAddress } from '../../cluster/hosts.js';
 
@@ -122,11 +123,11 @@ export async function findPoolerObstacles(topology: Declared, docker: Engines): 
 
 /** The host ports of a cluster's containers. `docker ps` shows none for those that are stopped. */
 async function boundPorts(prefix: string, docker: Engines): Promise<number[]> {
-  const list = ['ps', '--all', '--filter', `label=${clusterLabel}=${prefix}`, '--format', '{{.Names}}'];
+  const own = await fromAll(docker, async (engine) => engine.containers({ label: [`${clusterLabel}=${prefix}`] }));
   const format = '{{range .HostConfig.PortBindings}}{{range .}}{{.HostPort}} {{end}}{{end}}';
   const rows = await onTheirEngines(
     docker,
-    (await rowsOfAll(docker, list)).flat(),
+    own.map(({ name }) => name),
     (name) => name,
     async (engine, names) => engine.rows(['container', 'inspect', '--format', format, ...names]),
   );
@@ -260,7 +261,8 @@ async function publishersOn(engine: Engine): Promise<Publisher[]> {
     rows.map(async ([container = '', cluster = '', ports = '', endpoint = '', health = '']) => {
       if (endpoint === '') return { container, cluster, ports: publishedPorts(ports) };
       // a server of hosts listens on the machine's own network, and publishes nothing
-      const [, raft] = /"PGRAFT_LISTEN_ADDRESS=[^"]*:(\d+)"/.exec(await engine.inspect([container])) ?? [];
+      const inspected = JSON.stringify(await engine.inspect([container]));
+      const [, raft] = /"PGRAFT_LISTEN_ADDRESS=[^"]*:(\d+)"/.exec(inspected) ?? [];
       return { container, cluster, ports: [portOf(endpoint), raft, health].map(Number).filter((port) => port > 0) };
     }),
   );
@@ -273,14 +275,14 @@ export async function listObjects({ engines }: Engines): Promise<NamedObject[]> 
 
 async function objectsOn(engine: Engine): Promise<NamedObject[]> {
   const { machine } = engine;
-  const columns = (name: string, id: string) => ['--format', `{{${name}}}\t{{${id}}}\t${labelColumn}`];
+  const label = { cluster: clusterLabel };
   const [containers, networks, volumes] = await Promise.all([
-    engine.rows(['ps', '--all', '--no-trunc', ...columns('.Names', '.ID')]),
-    engine.rows(['network', 'ls', '--no-trunc', ...columns('.Name', '.ID')]),
-    engine.rows(['volume', 'ls', ...columns('.Name', '.Name')]),
+    engine.containers({}, label),
+    engine.networks({}, label),
+    engine.volumes({}, label),
   ]);
-  const named = (kind: NamedObject['kind'], rows: string[][]) =>
-    rows.map(([name = '', id = '', cluster = '']) => ({ kind, name, id, cluster, ...(machine && { machine }) }));
+  const named = (kind: NamedObject['kind'], listed: readonly Listed<'cluster'>[]) =>
+    listed.map(({ name, id, labels: { cluster } }) => ({ kind, name, id, cluster, ...(machine && { machine }) }));
   return [...named('container', containers), ...named('network', networks), ...named('volume', volumes)];
 }
 

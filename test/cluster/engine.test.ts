@@ -1,14 +1,14 @@
 /** The access layer tells failures apart by docker's words, so they are checked against the real one. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { apiTransport } from '../../scripts/access/api-transport.js';
 import { UnreachableError } from '../../scripts/access/docker-errors.js';
 import { openDocker } from '../../scripts/access/docker.js';
 import { Engine } from '../../scripts/access/engine.js';
-import { localTransport } from '../../scripts/access/transport.js';
-import { $, type Ended } from '../../scripts/lib/shell.js';
+import { directTransport, localTransport } from '../../scripts/access/transport.js';
 import { EngineRelay } from '../support/engine-relay.js';
 import { ensureImage } from '../support/image.js';
 import { docker } from '../support/shell.js';
+
+type Fields = Record<string, unknown>;
 
 const container = `pgtest-engine-${process.pid}`;
 const missing = `${container}-missing`;
@@ -31,50 +31,65 @@ afterAll(async () => {
 });
 
 describe('the Engine API', () => {
-  const withoutDocker = apiTransport({ ...localTransport(), run: () => Promise.reject(new Error('docker was run')) });
-  const printed = ({ exitCode, stdout, stderr }: Ended) => ({ exitCode, stdout, stderr });
-  const both = async (args: readonly string[], input?: string) =>
-    Promise.all(
-      [withoutDocker, localTransport()].map(async (way) => printed(await way.run(args, { deadline: 30_000, input }))),
-    );
-  const own = ['--filter', `label=${label}`];
-  const labels = '{{.Label "pgtest.engine"}}\t{{.Label "none"}}';
-  const exec = ['exec', '--interactive', container];
+  const refuse = () => Promise.reject(new Error('docker was run'));
+  const withoutDocker = new Engine('Docker', { ...directTransport(), run: refuse });
+  const both = async <T>(ask: (engine: Engine) => Promise<T>) =>
+    Promise.all([ask(withoutDocker), ask(new Engine('Docker', localTransport()))]);
+  const labels = { own: 'pgtest.engine', none: 'none' };
+  const running = (command: string[], input?: string) => async (one: Engine) =>
+    one.exec(container, command, { deadline: 30_000, input });
+  const listed = [{ name: container, labels: { own: container, none: '' } }];
 
-  it.each([
-    ['ps', '--all', ...own, '--format', `{{.ID}}\t{{.Names}}\t{{.State}}\t{{.Image}}\t${labels}`],
-    ['ps', ...own, '--filter', 'label=none', '--quiet'],
-    ['ps', '--filter', `name=^/?${container}$`, '--quiet'],
-    ['container', 'ls', '--all', '--quiet', '--no-trunc', ...own],
-    ['volume', 'ls', '--quiet', ...own],
-    ['volume', 'ls', '--filter', `name=${container}`, '--format', `{{.Name}}\t${labels}`],
-    ['volume', 'ls', '--quiet', '--filter', `name=${missing}`],
-    ['network', 'ls', '--no-trunc', ...own, '--format', `{{.Name}}\t{{.ID}}\t${labels}`],
-    [...exec, 'sh', '-c', 'cat; echo größe; echo why >&2; exit 3'],
-    [...exec, 'no-such-program'],
-  ])('answers as docker does to %s %s %s %s', async (...args) => {
-    const [ours, dockers] = await both(args);
+  it.each<[string, (engine: Engine) => Promise<unknown>, object]>([
+    ['containers by label', async (one) => one.containers({ label: [label] }, labels), listed],
+    ['containers by two labels', async (one) => one.containers({ label: [label, 'none'] }), []],
+    [
+      'containers by name and state',
+      async (one) => one.containers({ name: [`^/?${container}$`], status: ['paused', 'running'] }),
+      [{ state: 'running', image: ensureImage() }],
+    ],
+    ['volumes', async (one) => one.volumes({ name: [container] }, labels), listed],
+    ['an absent volume', async (one) => one.volumes({ name: [missing] }), []],
+    ['networks', async (one) => one.networks({ label: [label] }, labels), listed],
+    ['an image', async (one) => [await one.hasImage(ensureImage())], [true]],
+    [
+      'a command that fails',
+      running(['sh', '-c', 'cat; echo größe; echo why >&2; exit 3']),
+      { ok: false, stdout: 'größe\n', problem: 'why' },
+    ],
+    [
+      'a command that leaves much input unread',
+      running(['sh', '-c', 'echo why >&2; exit 3'], 'x'.repeat(4_000_000)),
+      { ok: false, problem: 'why' },
+    ],
+    ['a program that is missing', running(['no-such-program']), { ok: false }],
+  ])('answers as docker does for %s', async (_, ask, expected) => {
+    const [ours, dockers] = await both(ask);
     expect(ours).toEqual(dockers);
+    expect(ours).toMatchObject(expected);
   });
 
-  it('describes a container as docker does', async () => {
-    const [ours, dockers] = await both(['container', 'inspect', container]);
+  it('describes a container and the engine as docker does', async () => {
+    const [ours, dockers] = await both(async (one) => [...(await one.inspect([container])), await one.info()]);
     // a docker that is older than the engine gets further fields
-    const [{ Id, Name, State }] = JSON.parse(dockers?.stdout ?? '') as [Record<string, unknown>];
-    expect(JSON.parse(ours?.stdout ?? '')).toMatchObject([{ Id, Name, State }]);
+    const [{ Id, Name, State }, { ID, MemTotal, DockerRootDir }] = dockers as [Fields, Fields];
+    expect(ours).toMatchObject([
+      { Id, Name, State },
+      { ID, MemTotal, DockerRootDir },
+    ]);
   });
 
   it('carries more input and output than a socket holds', async () => {
     const input = 'größe\n'.repeat(300_000);
-    const { exitCode, stdout } = await withoutDocker.run([...exec, 'cat'], { deadline: 30_000, input });
-    expect([exitCode, stdout === input]).toEqual([0, true]);
+    const { ok, stdout } = await running(['cat'], input)(withoutDocker);
+    expect([ok, stdout === input]).toEqual([true, true]);
   });
 });
 
 describe('an engine', () => {
   it('says that a container is absent, and still describes the others', async () => {
     expect(await failureIn(missing, 'true')).toBe('absent');
-    expect(JSON.parse(await engine.inspect([missing, container]))).toMatchObject([{ Name: `/${container}` }]);
+    expect(await engine.inspect([missing, container])).toMatchObject([{ Name: `/${container}` }]);
   });
 
   it.each(['container', 'network', 'volume'] as const)('takes an absent %s for removed', async (kind) => {
@@ -95,7 +110,7 @@ describe('an engine', () => {
     const relay = await EngineRelay.open();
     relay.close();
     const env = { ...process.env, ...relay.environment };
-    const gone = new Engine('Docker', apiTransport(localTransport($, env), env));
+    const gone = new Engine('Docker', directTransport(env));
     await expect(gone.inspect([missing])).rejects.toThrow(UnreachableError);
     await expect(gone.hasVolume(missing)).rejects.toThrow(UnreachableError);
     await expect(gone.remove('volume', [missing])).rejects.toThrow(UnreachableError);

@@ -26,8 +26,8 @@ export async function readPoolerOrigin(prefix: string, docker: Docker): Promise<
 
 /** Without the gateway, whose address the clients of a published port have. A new machine may have no network yet. */
 async function containerRanges(network: string, engine: Engine): Promise<string[]> {
-  const names = await engine.rows(['network', 'ls', '--format', '{{.Name}}', '--filter', `name=${network}`]);
-  if (!names.flat().includes(network)) return [];
+  const similar = await engine.networks({ name: [network] });
+  if (!similar.some(({ name }) => name === network)) return [];
   const rows = await engine.rows(['network', 'inspect', '--format', '{{json .IPAM.Config}}', network]);
   return subnets
     .parse(JSON.parse(rows.flat().join('')))

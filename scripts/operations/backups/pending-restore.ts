@@ -8,6 +8,7 @@ import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { generateSecrets, readSecrets, secretsPath, writeSecrets } from '../../state/secrets.js';
 import type { Docker } from '../../access/docker.js';
+import { upStates } from '../../access/engine-lists.js';
 import { dockerOn } from '../../access/engine.js';
 import { firstServerId } from '../../access/engines.js';
 import { findData } from './find-data.js';
@@ -75,8 +76,8 @@ export function forgetLostCluster(prefix: string): void {
 export async function stopAbandonedRestore(prefix: string, docker: Docker): Promise<void> {
   const volume = volumeName(prefix, firstServerId(docker));
   const engine = docker.engineOf(volume);
-  const filter = `label=${restoringLabel}=${volume}`;
-  const list = async () => (await engine.rows(['ps', '--quiet', '--filter', filter])).flat();
+  const filters = { label: [`${restoringLabel}=${volume}`], status: upStates };
+  const list = async () => (await engine.containers(filters)).map(({ id }) => id);
   const ids = await list();
   if (ids.length === 0) return;
   // this fails if it has just ended by itself

@@ -170,7 +170,7 @@ async function withMade(objects: readonly NamedObject[], docker: Docker): Promis
     docker,
     objects.filter(({ kind }) => kind === 'container'),
     ({ name }) => name,
-    async (engine, there) => inspected.parse(JSON.parse(await engine.inspect(there.map(({ id }) => id)))),
+    async (engine, there) => inspected.parse(await engine.inspect(there.map(({ id }) => id))),
   );
   return objects.flatMap((object) => {
     if (object.kind !== 'container') return [object];

@@ -222,8 +222,8 @@ export async function listCredentials(prefix: string, all: Engines): Promise<str
 }
 
 async function volumesOn(engine: Engine, prefix: string): Promise<string[]> {
-  const similar = await engine.rows(['volume', 'ls', '--quiet', '--filter', `name=${credentialsVolume(prefix)}`]);
-  return similar.flat().filter((volume) => volume === credentialsVolume(prefix) || isRoleVolume(prefix, volume));
+  const similar = await engine.volumeNames({ name: [credentialsVolume(prefix)] });
+  return similar.filter((volume) => volume === credentialsVolume(prefix) || isRoleVolume(prefix, volume));
 }
 
 interface Writing {

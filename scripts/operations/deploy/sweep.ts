@@ -2,7 +2,7 @@
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { findUnmanaged, type NamedObject } from '../../preflight/guards.js';
 import type { Docker } from '../../access/docker.js';
-import { rowsOfAll } from '../../access/engines.js';
+import { fromAll } from '../../access/engines.js';
 import { afresh } from '../../lib/one-reading.js';
 import { startedAndUnformed } from '../members/unformed.js';
 
@@ -37,9 +37,9 @@ export async function removeLeftovers(
   docker: Docker,
 ): Promise<void> {
   const created = await afresh(async () =>
-    rowsOfAll(docker, ['ps', '--all', '--quiet', '--no-trunc', '--filter', 'status=created']),
+    fromAll(docker, async (engine) => engine.containers({ status: ['created'] })),
   );
-  const neverStarted = new Set(created.flat());
+  const neverStarted = new Set(created.map(({ id }) => id));
   // containers go first, because Docker refuses to remove networks and volumes in use
   for (const kind of ['container', 'volume', 'network'] as const) {
     const unused = unmanaged.filter(

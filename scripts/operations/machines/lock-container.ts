@@ -55,15 +55,14 @@ export type Place = { readonly engine: Engine } & (
 /** What a machine has of the lock. Removes a container that was created and never started, which would stay forever. */
 export async function examine(prefix: string, engine: Engine): Promise<Place> {
   try {
-    const format = `{{.ID}}\t{{.State}}\t{{.Label "${lockLabel}"}}`;
-    const [[[id, state = '', label = ''] = []], image] = await Promise.all([
-      engine.rows(['ps', '--all', '--filter', `name=^/?${lockName(prefix)}$`, '--format', format]),
+    const [[lock], image] = await Promise.all([
+      engine.containers({ name: [`^/?${lockName(prefix)}$`] }, { holder: lockLabel }),
       findImage(prefix, engine),
     ]);
-    const holder = orUndefined(() => holderSchema.parse(JSON.parse(label)));
-    const isIdle = holder !== undefined && ['created', 'exited', 'dead'].includes(state);
+    const holder = orUndefined(() => holderSchema.parse(JSON.parse(lock?.labels.holder ?? '')));
+    const isIdle = holder !== undefined && ['created', 'exited', 'dead'].includes(lock?.state ?? '');
     // without force: if its holder starts it in this moment, it stays
-    const isGone = id === undefined || (isIdle && (await engine.remove('container', [id])).ok);
+    const isGone = lock === undefined || (isIdle && (await engine.remove('container', [lock.id])).ok);
     if (!isGone) return { engine, kind: 'held', holder };
     return image === undefined ? { engine, kind: 'empty' } : { engine, kind: 'free', image };
   } catch (error) {
@@ -74,9 +73,8 @@ export async function examine(prefix: string, engine: Engine): Promise<Place> {
 }
 
 async function findImage(prefix: string, engine: Engine): Promise<string | undefined> {
-  const filters = ['--filter', `label=${clusterLabel}=${prefix}`, '--filter', `label=${nodeLabel}`];
-  const [[image] = []] = await engine.rows(['ps', '--all', ...filters, '--format', '{{.Image}}']);
-  return image ?? preferredOrLatest(engine);
+  const [server] = await engine.containers({ label: [`${clusterLabel}=${prefix}`, nodeLabel] });
+  return server?.image ?? preferredOrLatest(engine);
 }
 
 export interface Part {

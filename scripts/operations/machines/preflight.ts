@@ -71,8 +71,9 @@ export async function checkMachines(
 
 async function examine(engine: Engine, machine: Machine): Promise<Examined | { machine: Machine; problem: string }> {
   try {
-    const [json = ''] = (await engine.rows(['info', '--format', '{{json .}}'])).flat();
-    const { ID, OSType, OperatingSystem, Architecture, SecurityOptions, DockerRootDir } = info.parse(JSON.parse(json));
+    const { ID, OSType, OperatingSystem, Architecture, SecurityOptions, DockerRootDir } = info.parse(
+      await engine.info(),
+    );
     const [login, addresses, resolved, objects, mounts] = await Promise.all([
       readLogin(engine),
       addressesOf(engine),

@@ -89,7 +89,8 @@ function docker(world: FakeWorld, args: readonly string[], input: string): strin
   // so that no port of this machine is tried
   if (verb === 'ps' && after('--format').includes('{{.Ports}}')) return world.sites.map(publisher).join('\n');
   if (verb === 'ps' && !after('--filter').includes(holderLabels.prefix)) return '';
-  if (verb === 'ps') return [...world.holders].map(([name, volume]) => `${name}\trunning\t\t${volume}\t`).join('\n');
+  if (verb === 'ps')
+    return [...world.holders].map(([name, volume]) => `${name}\t${name}\t\t${volume}\t\trunning`).join('\n');
   if (verb === 'rm') {
     for (const name of rest) world.holders.delete(name);
     return '';
@@ -117,11 +118,19 @@ function listing(world: FakeWorld, [kind, verb, ...rest]: readonly string[]): st
   if (kind === 'container' && verb === 'inspect') return JSON.stringify(rest.map((id) => inspect(world.server(id))));
   const sites = world.sites.filter(({ isDestroyed }) => !isDestroyed);
   const servers = sites.flatMap((site) => (rest.includes(`label=${clusterLabel}=${site.prefix}`) ? site.servers : []));
+  // other lists of containers ask for labels
+  if (
+    kind === 'ps' &&
+    servers.length > 0 &&
+    !rest.some((arg) => arg.includes('.Label') || arg === `label=${nodeLabel}`)
+  )
+    return servers
+      .flatMap(({ node: { container }, condition }) => (condition === 'removed' ? [] : `${container}\t${container}`))
+      .join('\n');
   if (verb !== 'ls') return undefined;
   if (kind === 'volume') return servers.map(({ node }) => node.volume).join('\n');
-  if (kind === 'network') return sites.map(({ cluster, prefix }) => `${cluster.network}\tid\t${prefix}`).join('\n');
-  const present = servers.filter(({ condition }) => condition !== 'removed');
-  return kind === 'container' ? present.map(({ node }) => node.container).join('\n') : undefined;
+  if (kind !== 'network') return undefined;
+  return sites.map(({ cluster, prefix }) => `${cluster.network}\tid\t${prefix}`).join('\n');
 }
 
 function wholeReading(world: FakeWorld, server: FakeServer, script: string): string {

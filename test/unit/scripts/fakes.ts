@@ -93,6 +93,15 @@ export function fakeEngine(answer: (args: readonly string[]) => string | Partial
   return new Engine(name, { run, spawn: refuse, connect: refuse });
 }
 
+/** What `docker ps` prints for imagesOn(). @param kinds the kind of the container that runs each image */
+export function runningImages(kinds: Readonly<Record<string, string>>, packages = ''): string {
+  const rows = Object.entries(kinds).map(([image, kind]) => {
+    const labels = ['server', 'pooler', 'exporter'].map((one) => (one === kind ? 'yes' : ''));
+    return `${['name', 'id', ...labels, packages, 'running', image].join('\t')}\n`;
+  });
+  return rows.join('');
+}
+
 /** The real Docker of the scripts on a fake engine. */
 export function dockerAnswering(answer: Parameters<typeof fakeEngine>[0]): Docker {
   return openDocker(openEngines(fakeEngine(answer)));

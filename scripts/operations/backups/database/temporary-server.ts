@@ -63,7 +63,7 @@ export async function withTemporaryServer<T>(
 
 /** Removes those volumes and their containers. Only the holder of the cluster's lock may call it. @returns how many */
 export async function removeTemporaryServers(engine: Engine, prefix: string): Promise<number> {
-  const volumes = (await engine.rows(['volume', 'ls', '--quiet', '--filter', `label=${labelOf(prefix)}`])).flat();
+  const volumes = await engine.volumeNames({ label: [labelOf(prefix)] });
   for (const volume of volumes) await removeTemporaryServer(engine, volume);
   return volumes.length;
 }
@@ -71,7 +71,7 @@ export async function removeTemporaryServers(engine: Engine, prefix: string): Pr
 export async function removeTemporaryServer(engine: Engine, volume: string): Promise<void> {
   // Docker may be removing a container just now
   const remove = async () => {
-    const containers = (await engine.rows(['ps', '--all', '--quiet', '--filter', `volume=${volume}`])).flat();
+    const containers = (await engine.containers({ volume: [volume] })).map(({ id }) => id);
     if (containers.length > 0) await engine.remove('container', containers, { force: true });
     const { ok, problem } = await engine.remove('volume', [volume]);
     return ok ? found(true) : notYet(problem);

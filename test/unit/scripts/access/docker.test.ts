@@ -66,7 +66,7 @@ describe('a server', () => {
 
   it('is not missing where the engine goes away between two questions', async () => {
     const docker = dockerThat(
-      'case "$1 $2" in "container ls") echo c1;; *inspect) echo "[]"; echo "Cannot connect to the Docker daemon at x" >&2; exit 1;; esac',
+      'case "$1 $2" in ps*) printf "one\\tc1";; *inspect) echo "[]"; echo "Cannot connect to the Docker daemon at x" >&2; exit 1;; esac',
     );
     await expect(docker.objects('pgraft')).rejects.toThrow('Docker does not answer: Cannot connect');
   });

@@ -78,7 +78,7 @@ describe('the objects of a cluster', () => {
   const inspectedWith = async (ended: Partial<Ended>) =>
     dockerAnswering(([kind, verb]) => {
       if (verb === 'inspect') return { ...ended, stdout: '[]\n' };
-      return kind === 'container' ? 'c1\n' : '';
+      return kind === 'ps' ? 'one\tc1\n' : '';
     }).objects('pgraft');
 
   it('lack a container that was removed after it was listed', async () => {

@@ -16,24 +16,23 @@ import { byParts } from '../fake-joint-query.js';
 
 describe('readContainers', () => {
   const networks = new Map([['pgraft-network', 'new']]);
-  const inspected = (changes: object) =>
-    JSON.stringify([
-      {
-        Id: 'abc',
-        Name: '/pgraft-replica1',
-        State: {
-          Status: 'running',
-          ExitCode: 0,
-          StartedAt: '2026-01-02T03:04:05Z',
-          FinishedAt: '0001-01-01T00:00:00Z',
-          Health: { Status: 'healthy' },
-        },
-        Config: { Labels: { 'pgraft.cluster': 'pgraft', 'pgraft.node': '2' } },
-        HostConfig: { PortBindings: { '5432/tcp': [{ HostIp: '127.0.0.1', HostPort: '5433' }] } },
-        NetworkSettings: { Networks: { 'pgraft-network': {} } },
-        ...changes,
+  const inspected = (changes: object) => [
+    {
+      Id: 'abc',
+      Name: '/pgraft-replica1',
+      State: {
+        Status: 'running',
+        ExitCode: 0,
+        StartedAt: '2026-01-02T03:04:05Z',
+        FinishedAt: '0001-01-01T00:00:00Z',
+        Health: { Status: 'healthy' },
       },
-    ]);
+      Config: { Labels: { 'pgraft.cluster': 'pgraft', 'pgraft.node': '2' } },
+      HostConfig: { PortBindings: { '5432/tcp': [{ HostIp: '127.0.0.1', HostPort: '5433' }] } },
+      NetworkSettings: { Networks: { 'pgraft-network': {} } },
+      ...changes,
+    },
+  ];
 
   it('reads what docker inspect prints', () => {
     expect(readContainers(inspected({}), networks).containers).toEqual([

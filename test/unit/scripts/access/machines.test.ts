@@ -32,7 +32,7 @@ const servingExcept =
   (machine, command) => {
     if (dead.includes(machine.id)) return undefined;
     if (command.startsWith('container inspect')) return JSON.stringify([inspected(machine)]);
-    return command.startsWith('container ls') ? `id-${machine.id}\n` : '';
+    return command.startsWith('ps ') ? `server\tid-${machine.id}\n` : '';
   };
 
 describe('the engines of hosts', () => {

@@ -11,9 +11,9 @@ function listing(rows: readonly string[], stderr = ''): Docker {
 describe('the protection of a cluster', () => {
   it('has every volume once, whether its holder runs or not', async () => {
     const rows = [
-      'c\texited\tshop\tshop-replica1-data\t5432,7001',
-      'a\trunning\tshop\tshop-primary-data\t5432,7001',
-      'b\trunning\tshop\tshop-primary-data\t5432,7001',
+      'c\tid\tshop\tshop-replica1-data\t5432,7001\texited',
+      'a\tid\tshop\tshop-primary-data\t5432,7001\trunning',
+      'b\tid\tshop\tshop-primary-data\t5432,7001\trunning',
     ];
     const { held, holders } = await readProtection('shop', listing(rows));
     expect(held).toEqual(['shop-primary-data', 'shop-replica1-data']);
@@ -26,7 +26,11 @@ describe('the protection of a cluster', () => {
   });
 
   it('claims the ports of all its holders', async () => {
-    const rows = ['a\trunning\tshop\tv\t5432,7001', 'b\trunning\tshop\tv\t5440,7001', 'c\texited\taudit\tw\t6000'];
+    const rows = [
+      'a\tid\tshop\tv\t5432,7001\trunning',
+      'b\tid\tshop\tv\t5440,7001\trunning',
+      'c\tid\taudit\tw\t6000\texited',
+    ];
     expect(Object.fromEntries(await protectedPorts(listing(rows)))).toEqual({
       shop: [5432, 7001, 5440],
       audit: [6000],
@@ -35,7 +39,7 @@ describe('the protection of a cluster', () => {
 });
 
 describe('a destroy', () => {
-  const holder = 'a\texited\tshop\tshop-primary-data\t5432';
+  const holder = 'a\tid\tshop\tshop-primary-data\t5432\texited';
   const destroy = async (protectData: boolean, rows: readonly string[]) =>
     refuseWhileProtected({ prefix: 'shop', protectData }, listing(rows));
 

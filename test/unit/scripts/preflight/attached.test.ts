@@ -7,7 +7,7 @@ import type { Docker } from '../../../../scripts/access/docker.js';
 /** A docker with cluster `two`, whose network and volume the containers in `users` have. */
 function dockerWith(users: { readonly network?: string; readonly volume?: string }): Docker {
   const rows = (own: string, user: string | undefined) =>
-    [`${own}\ttwo`, ...(user === undefined ? [] : [`${user}\t`])].join('\n');
+    [`${own}\tid\ttwo`, ...(user === undefined ? [] : [`${user}\t`])].join('\n');
   const answer = (args: readonly string[]) => {
     if (args[0] === 'volume') return 'two-primary-data\n';
     return args.includes('network=two-network')

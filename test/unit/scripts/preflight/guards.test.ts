@@ -12,6 +12,7 @@ import {
   reservedObstacles,
   unmanagedObstacles,
 } from '../../../../scripts/preflight/guards.js';
+import { fakeEngine } from '../fakes.js';
 
 const topology = clusterTopology({
   nodes: 3,
@@ -41,10 +42,10 @@ describe('portObstacles', () => {
 describe('findPoolerObstacles', () => {
   /** The poolers of a stopped cluster were created with `own`. A protected cluster without servers has `reserved`. */
   async function obstacles(own: string, reserved: string): Promise<string[]> {
-    const docker = openEngines();
+    const docker = openEngines(fakeEngine(() => ''));
     vi.spyOn(docker.engines[0], 'rows').mockImplementation(async (args) => {
       if (args.includes('label=pgraft.protects'))
-        return Promise.resolve([['holder', 'running', 'other', 'v', reserved]]);
+        return Promise.resolve([['holder', 'id', 'other', 'v', reserved, 'running']]);
       if (args.includes('label=pgraft.cluster=pgraft')) return [['pgraft-rw']];
       return args.includes('inspect') ? [[own]] : [];
     });

@@ -57,7 +57,7 @@ function dockerWith(setup: Setup, machines = threeMachines) {
     const info = { ID: `${id}`, OSType: 'linux', OperatingSystem: 'Debian', Architecture: 'x86_64' };
     if (command.includes('{{json .}}')) return JSON.stringify({ ...info, DockerRootDir: directory });
     const name = `${prefix}-replica1${command.startsWith('volume ls') ? '-data' : ''}`;
-    const isListed = id === 2 && hasServer && /^(volume ls|container ls|ps) /.test(command);
+    const isListed = id === 2 && hasServer && /^(volume ls|ps) /.test(command);
     return isListed ? `${name}\t${name}\t${prefix}\n` : '';
   });
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { imageAgeLines, readImageAges } from '../../../../scripts/status/image-ages.js';
-import { dockerAnswering, healthyView } from '../fakes.js';
+import { dockerAnswering, healthyView, runningImages } from '../fakes.js';
 
 const history = (installed: string) =>
   `2027-01-05T10:00:00Z\tCOPY node\n2027-01-04T10:00:00Z\tRUN apt-get install -y $PACKAGES\n` +
@@ -8,7 +8,7 @@ const history = (installed: string) =>
 
 it('the age is that of the packages in the oldest image of a kind, and an unknown age is not zero', async () => {
   const { engines } = dockerAnswering((args) => {
-    if (args[0] === 'container') return 'new\t1\t\t\nold\t2\t\t\npool\t\tprimary\t\ngone\t\t\tprometheus\n';
+    if (args[0] === 'ps') return runningImages({ new: 'server', old: 'server', pool: 'pooler', gone: 'exporter' });
     if (args.includes('gone')) return { exitCode: 1, stderr: 'Error: No such image: gone' };
     return history(args.includes('old') ? '2026-12-06T12:00:00+01:00' : '2027-01-04T09:00:00Z');
   });

@@ -12,7 +12,7 @@ const all = { 'pgraft-primary-data': 'running', 'pgraft-replica1-data': 'running
 /** @param holders the state of each volume's holder */
 async function viewWith(holders: Readonly<Record<string, string>>, marked: boolean, view = healthyView(2)) {
   const stdout = Object.entries(holders)
-    .map(([volume, state]) => `holder\t${state}\tpgraft\t${volume}\t5432\n`)
+    .map(([volume, state]) => `holder\tid\tpgraft\t${volume}\t5432\t${state}\n`)
     .join('');
   const held = await readProtection(
     'pgraft',

@@ -206,10 +206,7 @@ describe('what docker inspect says', () => {
       NetworkSettings: {},
     });
     const found = readContainers(
-      JSON.stringify([
-        inspected('pgraft-exporter', 'pgraft.exporter', 9187),
-        inspected('pgraft-primary', 'pgraft.node', 5432),
-      ]),
+      [inspected('pgraft-exporter', 'pgraft.exporter', 9187), inspected('pgraft-primary', 'pgraft.node', 5432)],
       new Map([['pgraft-network', 'id']]),
     );
     expect(found.exporter).toEqual(exporter);

@@ -8,6 +8,7 @@ import { volumeName } from '../../../../../cluster/topology.js';
 import type { Docker } from '../../../../../scripts/access/docker.js';
 import { changeAccess, refreshAccess } from '../../../../../scripts/operations/access/apply.js';
 import { dockerOver, prefix, threeMachines } from '../../fake-machines.js';
+import { fakeEngine } from '../../fakes.js';
 import { inspectedPooler } from './inspected-pooler.js';
 
 let home: string;
@@ -37,10 +38,9 @@ function scene() {
     return { ok: true, stdout: '', problem: '' };
   };
   const containers = ['primary', 'replica1'].map((name, index) => ({ container: `db-${name}`, node: index + 1 }));
-  const rows = async ([, verb]: string[]) =>
-    Promise.resolve([[verb === 'ls' ? 'db-network' : JSON.stringify([{ Subnet: state.subnet }])]]);
+  const engine = fakeEngine(([, verb]) => (verb === 'ls' ? 'db-network' : JSON.stringify([{ Subnet: state.subnet }])));
   const objects = async () => Promise.resolve({ containers, poolers: [{ container: 'db-rw' }], volumes: [] });
-  const cluster = { prefix: 'db', docker: { exec, objects, engines: [{ rows }] } as unknown as Docker };
+  const cluster = { prefix: 'db', docker: { exec, objects, engines: [engine] } as unknown as Docker };
   const change = async (policy: AccessPolicy, mayBeReplaced = false) => {
     sent.length = 0;
     await changeAccess(cluster, () => policy, { mayBeReplaced });
@@ -99,7 +99,7 @@ describe('a change of the access rules', () => {
       if (id === 3) return undefined;
       if (command.endsWith('access set')) reached.push(id);
       if (command.startsWith('volume ls')) return `${volumeName(prefix, id)}\n`;
-      if (command.startsWith('container ls')) return 'pooler\n';
+      if (command.startsWith('ps ')) return 'pooler\tid\n';
       return command.includes('inspect') ? JSON.stringify([inspectedPooler({})]) : '';
     });
     const change = changeAccess({ prefix, docker }, () => ({ roles: [], clientAuthority: 'next' }));

@@ -29,7 +29,7 @@ it.each([pooler, 'fd00:7::3'])('knows a pooler with a second network and IPv6 at
     apps: { IPAddress: '172.19.0.2', GlobalIPv6Address: '' },
     'db-network': { IPAddress: pooler, GlobalIPv6Address: 'fd00:7::3' },
   });
-  const objects = { ...readContainers(JSON.stringify([inspected]), new Map()), volumes: [], networks: [] };
+  const objects = { ...readContainers([inspected], new Map()), volumes: [], networks: [] };
   const poolers = poolerAddresses({ ranges: [], names: { network: 'db-network', containers: ['db-rw'] } }, objects);
   const client = { address, database: 'app', isReplication: false };
   expect(['shop', 'ops'].filter((role) => isRefused(policy, { ...client, role }, poolers))).toEqual(['ops']);

@@ -49,7 +49,7 @@ function scene(context: Context) {
     return ok(execFileSync('sh', args, { input: options.input, encoding: 'utf8' }));
   });
   const rows = vi.spyOn(Engine.prototype, 'rows').mockImplementation(async function (this: Engine, args) {
-    if (args.at(-1)?.endsWith('-credentials') === true) return readdirSync(root).map((name) => [name]);
+    if (args.some((arg) => /^name=.*-credentials$/.test(arg))) return readdirSync(root).map((name) => [name]);
     const { stdout } = await this.run(args, { deadline: 1_000 });
     return stdout.split('\n').flatMap((line) => (line === '' ? [] : [line.split('\t')]));
   });
@@ -182,7 +182,7 @@ it('the volumes are not listed again for roles that have none', async () => {
   );
   rows.mockClear();
   await world.command(east, async (live) => renewCredentials(live, undefined, world.report));
-  expect(rows.mock.calls.filter(([args]) => args.at(-1)?.endsWith('-credentials') === true)).toHaveLength(1);
+  expect(rows.mock.calls.filter(([args]) => args.some((arg) => /^name=.*-credentials$/.test(arg)))).toHaveLength(1);
 });
 
 it('a standby cluster that serves no reads is not awaited for its passwords', async () => {

@@ -8,7 +8,7 @@ import {
   patchAdvice,
 } from '../../../../../scripts/operations/deploy/newer-packages.js';
 import { rememberSettings } from '../../../../../scripts/state/deploy-record.js';
-import { dockerAnswering } from '../../fakes.js';
+import { dockerAnswering, runningImages } from '../../fakes.js';
 
 const prefix = 'unit-patch';
 afterEach(() => {
@@ -18,8 +18,8 @@ afterEach(() => {
 
 it('each image is asked once, and one that cannot be asked is not called current', async () => {
   const docker = dockerAnswering((args) => {
-    if (args[0] === 'container')
-      return 'e:1\t\t\tprometheus\ns:1\t1\t\t\ns:1\t2\t\t\np:1\t\tprimary\t\nholder:1\t\t\t\n';
+    if (args[0] === 'ps')
+      return runningImages({ 'e:1': 'exporter', 's:1': 'server', 'p:1': 'pooler', 'holder:1': 'holder' }).repeat(2);
     if (args.includes('e:1')) return { exitCode: 100, stderr: 'E: Failed to fetch InRelease' };
     if (args.includes('s:1')) return '0 upgraded, 0 newly installed\n';
     return 'Inst libnew (1.0-1 Debian:13 [amd64])\nInst pgbouncer [1.24.1-1] (1.24.1-1+deb13u1 Debian:13 [amd64]) []\n';
@@ -34,8 +34,8 @@ it('each image is asked once, and one that cannot be asked is not called current
 
 it('a package from a file is no reason for the edit, which would not change it', async () => {
   const docker = dockerAnswering((args) =>
-    args[0] === 'container'
-      ? `s:1\t1\t\t\tless,own=1.0-1@sha256:${'a'.repeat(64)}\n`
+    args[0] === 'ps'
+      ? runningImages({ 's:1': 'server' }, `less,own=1.0-1@sha256:${'a'.repeat(64)}`)
       : 'Inst own [1.0-1] (2.0-1 Debian:13 [amd64])\n',
   );
   const lookups = await findNewerPackages(prefix, docker);

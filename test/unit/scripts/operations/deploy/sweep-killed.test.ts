@@ -154,7 +154,7 @@ it('a teardown removes the volume and the container of a killed restore of one d
   const docker = dockerAnswering((args) => {
     if (args.includes('rm')) removed.push(args.join(' '));
     if (args.includes(`label=pgraft.database-restore=${prefix}`)) return 'restoring\n';
-    return args.includes('volume=restoring') ? 'temporary\n' : '';
+    return args.includes('volume=restoring') ? 'name\ttemporary\n' : '';
   });
   await sweepBeforeTeardown(prefix, docker, fakeRecord(undefined));
   expect(removed).toEqual(['container rm --force temporary', 'volume rm restoring']);

@@ -22,7 +22,7 @@ describe('sweepFirstDeploy', () => {
 
   function answer(line: string, other: { data: string; formation: string }): string {
     const row = (...names: string[]) => names.map((name) => `${name}\t${name}\t${prefix}\n`).join('');
-    if (line.includes('status=created')) return 'idle\n';
+    if (line.includes('status=created')) return row('idle');
     if (line.startsWith('docker ps')) return row('waiting', 'other', 'idle');
     if (line.startsWith('docker network ls')) return row('network');
     if (line.startsWith('docker volume ls')) return row('volume');
@@ -75,7 +75,7 @@ describe('removeLeftovers', () => {
     const docker = dockerAnswering((args) => {
       const line = `docker ${args.join(' ')}`;
       if (line.includes(' rm ')) removed.push(line);
-      return line.includes('status=created') ? 'c1\n' : '';
+      return line.includes('status=created') ? 'c1\tc1\n' : '';
     });
     return { docker, removed };
   }

@@ -62,7 +62,7 @@ describe('backups with hosts', () => {
   it('are restored on the first active machine', async () => {
     const { docker, commands } = recorded();
     await stopAbandonedRestore(prefix, docker);
-    expect(commands).toEqual([`2 ps --quiet --filter label=pgraft.restoring=${prefix}-replica1-data`]);
+    expect(commands).toEqual([expect.stringMatching(`^2 ps .*label=pgraft.restoring=${prefix}-replica1-data `)]);
   });
 });
 

@@ -8,7 +8,7 @@ import { declared } from '../tls/world.js';
 async function told(onThird: string | undefined, cluster = clusterOn(threeMachines)) {
   const said: string[] = [];
   const docker = dockerOver(threeMachines, ({ id }, command) => {
-    if (command.startsWith('ps --all')) return id === 3 ? onThird : prefix;
+    if (command.startsWith('ps --all')) return (id === 3 ? onThird : prefix)?.replace(/^(?=.)/gm, 'server\tid\t');
     said.push(`${id}: ${command.replace(/.*pgraft-node /, '')}`);
     return '';
   });

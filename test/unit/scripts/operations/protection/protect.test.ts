@@ -30,7 +30,9 @@ class Engine {
     const after = (option: string) => args.filter((_, index) => args[index - 1] === option);
     if (command === 'ps') {
       return {
-        stdout: [...this.holders].map(([name, { state, labels }]) => [name, state, ...labels].join('\t')).join('\n'),
+        stdout: [...this.holders]
+          .map(([name, { state, labels }]) => [name, name, ...labels, state].join('\t'))
+          .join('\n'),
       };
     }
     if (command === 'run' && this.refusesToRun) return { stdout: '', exitCode: 125, stderr: 'no space left on device' };

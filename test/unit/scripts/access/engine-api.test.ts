@@ -6,14 +6,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { apiTransport } from '../../../../scripts/access/api-transport.js';
 import { UnreachableError } from '../../../../scripts/access/docker-errors.js';
 import { Engine } from '../../../../scripts/access/engine.js';
 import type { RunOptions, Transport } from '../../../../scripts/access/transport.js';
 import { withCancellation } from '../../../../scripts/lib/cancellation.js';
 
 const upgraded = 'HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n';
-const volumes = ['volume', 'ls', '--quiet'];
 const deadline = 30_000;
 
 let directory: string;
@@ -32,8 +30,7 @@ function frame(stream: 1 | 2, bytes: Buffer): Buffer {
   return Buffer.concat([header, bytes]);
 }
 
-const exec = async (options: Partial<RunOptions> = {}) =>
-  engine.run(['exec', '--interactive', 'server', 'work'], { deadline, ...options });
+const exec = async (options: Partial<RunOptions> = {}) => engine.exec('server', ['work'], { deadline, ...options });
 
 /** The command prints `bytes` once its input has ended. */
 function printing(...bytes: Buffer[]): void {
@@ -65,11 +62,12 @@ beforeEach(async () => {
     const stderr = 'Cannot connect to the Docker daemon';
     return Promise.resolve({ exitCode: 1, signal: null, stdout: '', stderr, duration: 0 });
   };
-  const docker = { run, spawn: vi.fn(), connect: vi.fn() };
-  engine = new Engine('Docker', apiTransport(docker, { DOCKER_HOST: `unix://${join(directory, 'socket')}` }));
+  const apiSocket = async () => Promise.resolve(join(directory, 'socket'));
+  engine = new Engine('Docker', { run, spawn: vi.fn(), connect: vi.fn(), apiSocket });
 });
 
 afterEach(() => {
+  vi.useRealTimers();
   server.close();
   for (const socket of connections) socket.destroy();
   rmSync(directory, { recursive: true });
@@ -77,7 +75,7 @@ afterEach(() => {
 
 describe('a query', () => {
   it('takes no process, and no new connection', async () => {
-    expect([await engine.rows(volumes), await engine.rows(volumes)]).toEqual([[['data']], [['data']]]);
+    expect([await engine.volumeNames({}), await engine.volumeNames({})]).toEqual([['data'], ['data']]);
     expect([ofDocker, connections.length]).toEqual([[], 1]);
   });
 
@@ -87,28 +85,24 @@ describe('a query', () => {
     ['an engine that is gone', () => server.close()],
   ])('is left to docker after %s, and is never an empty list', async (_, fail) => {
     fail();
-    await expect(engine.rows(volumes)).rejects.toThrow(UnreachableError);
+    await expect(engine.volumeNames({})).rejects.toThrow(UnreachableError);
     expect(ofDocker).toEqual(['volume']);
   });
 
-  it.each([[['ps', '--format', '{{.Ports}}']], [['ps', '--size', '--quiet']], [['ps']]])(
-    'such as %j, which only docker knows, is not sent',
-    async (args) => {
-      await expect(engine.rows(args)).rejects.toThrow(UnreachableError);
-      expect([ofDocker, connections]).toEqual([['ps'], []]);
-    },
-  );
-
   it('ends at its deadline, and is not repeated', async () => {
     answers['/volumes'] = 'silence';
-    expect(await engine.run(volumes, { deadline: 50 })).toMatchObject({ ok: false, timedOut: true });
+    vi.useFakeTimers({ toFake: ['setTimeout'] });
+    const refused = expect(engine.volumeNames({})).rejects.toThrow('Docker does not answer: a request took longer');
+    await once(server, 'request');
+    vi.advanceTimersByTime(10_000);
+    await refused;
     expect(ofDocker).toEqual([]);
   });
 
   it('is left to docker while this process outlives Ctrl-C', async () => {
     const signals = { on: vi.fn(), off: vi.fn() };
-    await expect(withCancellation(async () => engine.rows(volumes), signals)).rejects.toThrow(UnreachableError);
-    expect(await engine.rows(volumes)).toEqual([['data']]);
+    await expect(withCancellation(async () => engine.volumeNames({}), signals)).rejects.toThrow(UnreachableError);
+    expect(await engine.volumeNames({})).toEqual(['data']);
   });
 });
 
@@ -147,6 +141,14 @@ describe('a command in a container', () => {
     fail();
     await expect(exec()).rejects.toThrow(UnreachableError);
     expect(ofDocker).toEqual(['version']);
+  });
+
+  it('has its own error, although it leaves more input unread than a socket holds', async () => {
+    // the engine stops reading, and closes only its sending half
+    onStart = (socket) => socket.pause().end(Buffer.concat([Buffer.from(upgraded), frame(2, Buffer.from('why'))]));
+    answers['/exec/one/json'] = { Running: false, ExitCode: 3 };
+    const outcome = await exec({ input: 'x'.repeat(4_000_000), deadline: 4_000 });
+    expect(outcome).toEqual({ ok: false, stdout: '', problem: 'why' });
   });
 
   it('is unanswered at its deadline, and when its caller gives up', async () => {
