@@ -15,13 +15,13 @@ const version = 'select pgraft_get_cluster_version()';
 const certificate = "select pg_read_file(current_setting('ssl_cert_file'))";
 
 export const firstDeploy: Step = {
-  title: 'deploys 0.2.0 with TLS, poolers, backups, roles and a slot',
+  title: 'deploys 0.4.0 with TLS, poolers, backups, roles and a slot',
   commands: ['deploy'],
   needs: 'nothing',
   leaves: 'released',
   async take(team) {
     await deployRelease(team);
-    expect(await team.askEach(version)).toEqual(['0.2.0', '0.2.0', '0.2.0']);
+    expect(await team.askEach(version)).toEqual(['0.4.0', '0.4.0', '0.4.0']);
   },
 };
 

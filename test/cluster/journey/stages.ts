@@ -3,7 +3,7 @@ import { fillLivedIn } from '../../support/lived-in/contents.js';
 import type { Stage } from './step.js';
 import type { Team } from './team.js';
 
-const release = 'f393f428';
+const release = '242d6835';
 
 /** With the package that is installed. */
 async function deployFirst(team: Team): Promise<void> {

@@ -5,7 +5,7 @@ import type { Team } from './team.js';
 export type CommandName = keyof typeof commands;
 
 /**
- * What the team has between two steps. `east` serves with 0.2.0 in `released` and with this version in `serving`. In
+ * What the team has between two steps. `east` serves with 0.4.0 in `released` and with this version in `serving`. In
  * `following`, `west` is its standby cluster, and in `moved` that has taken over.
  */
 export type Stage = 'nothing' | 'released' | 'serving' | 'following' | 'moved';
