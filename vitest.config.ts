@@ -41,7 +41,6 @@ const longest = matching([
   ...inside('unit', 'scripts/operations/cutover scripts/operations/sites scripts/operations/upgrade'),
   'unit/pooler/pgraft-pooler',
   ...inside('unit', 'node/checksums node/reinit node/rejoin node/clone node/last-resort'),
-  'provider/go',
   // the first needs only the compilers, and the second has the image built meanwhile
   ...inside('extension', 'schedules node/rejoin server/three-servers server/rules server/held-up node/refusal'),
   ...inside('extension', 'fuzz server/switchover server/guards restore/damage'),
@@ -52,6 +51,7 @@ const longest = matching([
   ...inside('hosts', 'operate move lifecycle'),
   ...inside('cluster', 'pooler-logins review identity'),
   ...inside('faults', 'archive-faults failover linked-wal aged answers bulk-kills unreplayed-wal new-primary'),
+  'provider',
   'cluster/tarball',
   'hosts/tunnel',
 ]);
@@ -84,17 +84,16 @@ const reportLogs = 'test/support/report-logs.ts';
  * Single servers and whole clusters use some of the same ports, so they never run side by side.
  */
 const functions = { sequence: { groupOrder: 1 }, maxWorkers: forFunctions, isolate: false, ...within(60 * seconds) };
-const provider = { sequence: { groupOrder: 2 }, maxWorkers: 2, ...within(3 * minutes) };
-const servers = { sequence: { groupOrder: 3 }, maxWorkers: forServers, ...within(5 * minutes) };
+const servers = { sequence: { groupOrder: 2 }, maxWorkers: forServers, ...within(5 * minutes) };
 const clusters = {
-  sequence: { groupOrder: 4 },
+  sequence: { groupOrder: 3 },
   maxWorkers: forClusters,
   setupFiles: reportLogs,
   ...within(10 * minutes),
 };
 const oneCluster = {
   ...clusters,
-  sequence: { groupOrder: 5 },
+  sequence: { groupOrder: 4 },
   maxWorkers: 1,
   globalSetup: 'test/support/image-ahead.ts',
 };
@@ -118,7 +117,7 @@ export default defineConfig({
           ...functions,
         },
       },
-      { test: { ...level('provider'), ...provider } },
+      { test: { ...level('provider'), ...clusters } },
       { test: { ...level('extension'), ...servers, setupFiles: [reportLogs, 'test/support/find-none.ts'] } },
       ...['cluster', 'faults', 'hosts'].flatMap((name) => [
         { test: { ...level(name), ...clusters } },

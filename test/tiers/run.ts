@@ -1,7 +1,7 @@
 /**
  * Runs the tests of one tier, or one row of suites/table.ts.
  *
- * usage: run.ts quick|acceptance|<row> [arguments of vitest]
+ * usage: run.ts quick|gate|<row> [arguments of vitest]
  *        run.ts --list
  */
 import { parseCLI } from 'vitest/node';
@@ -12,7 +12,7 @@ import { seed } from '../support/seed.js';
 import { runChild, variablesFor, vitestProgram } from './child.js';
 import { matching } from './files.js';
 import { nightly } from './suites/table.js';
-import { acceptanceFiles, quickFiles } from './tiers.js';
+import { gateFiles, quickFiles } from './tiers.js';
 
 const [name = '', ...args] = process.argv.slice(2);
 
@@ -23,7 +23,7 @@ await main(async () => {
     return 0;
   }
   if (name === 'quick') return vitest(quickFiles());
-  if (name === 'acceptance') return vitest(acceptanceFiles());
+  if (name === 'gate') return vitest(gateFiles());
   const row = nightly.find((candidate) => candidate.name === name);
   if (row === undefined) throw new UserError(`there is no suite "${name}"; there are ${names.join(', ')}`);
   Object.assign(process.env, variablesFor(row.version, process.env));

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { suiteFiles } from '../tiers/suites/table.js';
-import { acceptanceFiles, quickFiles } from '../tiers/tiers.js';
+import { gateFiles } from '../tiers/tiers.js';
 import { importedBy } from './support/imported.js';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -45,7 +45,7 @@ describe('docs/internals/safety.md', () => {
   });
 
   it('names for each rule a test on real processes that .ci/run or a release suite runs', () => {
-    const files = [...quickFiles(), ...acceptanceFiles(), ...suiteFiles()].filter((file) => withProcesses.test(file));
+    const files = [...gateFiles(), ...suiteFiles()].filter((file) => withProcesses.test(file));
     // a module of cases runs with the test file that imports it
     const run = new Set(files.flatMap((file) => [...importedBy(file)]).filter((file) => withProcesses.test(file)));
     const isTested = (section: string) => {

@@ -5,6 +5,7 @@ import { expectRightsOfExample, outcomeOf } from '../../support/declared-roles.j
 import { awaitUnlocked, objectsWith } from '../../support/docker-objects.js';
 import { ensureImage } from '../../support/image.js';
 import { major } from '../../support/postgres-version.js';
+import { lastRelease } from '../../support/releases.js';
 import { dockerLines } from '../../support/shell.js';
 import { reviewerLogin } from '../../support/state-backend.js';
 import { deployRelease } from './stages.js';
@@ -15,13 +16,13 @@ const version = 'select pgraft_get_cluster_version()';
 const certificate = "select pg_read_file(current_setting('ssl_cert_file'))";
 
 export const firstDeploy: Step = {
-  title: 'deploys 0.4.0 with TLS, poolers, backups, roles and a slot',
+  title: `deploys ${lastRelease.version} with TLS, poolers, backups, roles and a slot`,
   commands: ['deploy'],
   needs: 'nothing',
   leaves: 'released',
   async take(team) {
     await deployRelease(team);
-    expect(await team.askEach(version)).toEqual(['0.4.0', '0.4.0', '0.4.0']);
+    expect(await team.askEach(version)).toEqual(Array(3).fill(lastRelease.version));
   },
 };
 

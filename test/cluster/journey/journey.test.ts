@@ -10,7 +10,7 @@ import type { Stage } from './step.js';
 import { steps } from './steps.js';
 import { Team } from './team.js';
 
-// the first step may build the images of 0.4.0
+// the first step may build the images of the last release
 vi.setConfig({ testTimeout: 15 * 60_000 });
 
 let team: Team | undefined;

@@ -1,9 +1,8 @@
 /** How a team gets to each stage. The steps go the same ways, and check more. */
 import { fillLivedIn } from '../../support/lived-in/contents.js';
+import { lastRelease } from '../../support/releases.js';
 import type { Stage } from './step.js';
 import type { Team } from './team.js';
-
-const release = '242d6835';
 
 /** With the package that is installed. */
 async function deployFirst(team: Team): Promise<void> {
@@ -16,7 +15,7 @@ async function deployFirst(team: Team): Promise<void> {
 }
 
 export async function deployRelease(team: Team): Promise<void> {
-  await team.sites.app.withRelease(release, async () => deployFirst(team));
+  await team.sites.app.withRelease(lastRelease.commit, async () => deployFirst(team));
 }
 
 /** Of one server, because two cores are too few for six beside another test. */

@@ -5,8 +5,8 @@ import type { Team } from './team.js';
 export type CommandName = keyof typeof commands;
 
 /**
- * What the team has between two steps. `east` serves with 0.4.0 in `released` and with this version in `serving`. In
- * `following`, `west` is its standby cluster, and in `moved` that has taken over.
+ * What the team has between two steps. `east` serves with the last release in `released` and with this version in
+ * `serving`. In `following`, `west` is its standby cluster, and in `moved` that has taken over.
  */
 export type Stage = 'nothing' | 'released' | 'serving' | 'following' | 'moved';
 

@@ -2,7 +2,7 @@
  * How .github/workflows/checks.yml divides `.ci/run` among jobs that run side by side. The journey is one file and takes
  * longest, so more jobs would end no sooner, and each would build the images again.
  */
-import { acceptanceFiles, quickFiles } from '../tiers.js';
+import { gateFiles } from '../tiers.js';
 import { staticChecks, type StaticCheck } from './table.js';
 
 export const jobs = ['code', 'extension', 'journey', 'faults', 'clusters'] as const;
@@ -25,7 +25,7 @@ const starts: readonly (readonly [Job, readonly string[]])[] = [
 ];
 
 export function wholeGate(): Work {
-  return { checks: staticChecks, tests: [...quickFiles(), ...acceptanceFiles()].sort() };
+  return { checks: staticChecks, tests: gateFiles() };
 }
 
 /** Leaves out the tests of suites that a change has chosen, because one of them may take longer than a job may. */

@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import manifest from '../../../package.json' with { type: 'json' };
 import { matching, testFiles } from '../files.js';
 import { nightly, type Row } from '../suites/table.js';
-import { acceptanceFiles, quickFiles } from '../tiers.js';
+import { gateFiles } from '../tiers.js';
 import { always, rowOf, staticChecks, type StaticCheck } from './table.js';
 import { isModule, Users } from './users.js';
 
@@ -24,7 +24,7 @@ export interface Selection {
 
 export class Selector {
   readonly #users: Users;
-  readonly #gate = new Set([...quickFiles(), ...acceptanceFiles()]);
+  readonly #gate = new Set(gateFiles());
 
   /** @param files all of the repository */
   constructor(

@@ -11,7 +11,7 @@ import { always, matches, rowOf, staticChecks, table } from '../../tiers/changed
 import { Users } from '../../tiers/changed/users.js';
 import { matching } from '../../tiers/files.js';
 import { nightly } from '../../tiers/suites/table.js';
-import { acceptanceFiles, quickFiles } from '../../tiers/tiers.js';
+import { gateFiles } from '../../tiers/tiers.js';
 
 const root = join(import.meta.dirname, '..', '..', '..');
 
@@ -84,7 +84,7 @@ describe('the selection', () => {
     (path) => {
       expect(select(path)).toMatchObject({
         checks: staticChecks,
-        tests: [...quickFiles(), ...acceptanceFiles()].sort(),
+        tests: gateFiles(),
         rows: nightly.map(({ name }) => name),
       });
     },

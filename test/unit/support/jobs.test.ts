@@ -8,7 +8,7 @@ import { parse } from 'yaml';
 import { mustRun } from '../../support/shell.js';
 import { jobs, jobsFor, shareOf, withinGate } from '../../tiers/changed/jobs.js';
 import { staticChecks } from '../../tiers/changed/table.js';
-import { acceptanceFiles, quickFiles } from '../../tiers/tiers.js';
+import { gateFiles } from '../../tiers/tiers.js';
 
 interface WorkflowJob {
   readonly needs?: string | readonly string[];
@@ -39,10 +39,7 @@ describe('the jobs', () => {
     const plans = await Promise.all(listed.map(async (job) => (await plan('--job', job)).planned));
     // each job has a machine of its own to prepare
     const preparations = ['check setup', 'check programs of the test hosts'];
-    const gate = [
-      ...staticChecks.map((check) => `check ${check}`),
-      ...[...quickFiles(), ...acceptanceFiles()].map((file) => `test test/${file}`),
-    ];
+    const gate = [...staticChecks.map((check) => `check ${check}`), ...gateFiles().map((file) => `test test/${file}`)];
     const lines = plans.flat().filter((line) => !preparations.includes(line));
     expect(lines.sort()).toEqual(gate.sort());
     for (const own of plans) expect(own).toContain('check setup');

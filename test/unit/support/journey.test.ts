@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { commands } from '../../../base/commands.mjs';
 import { steps } from '../../cluster/journey/steps.js';
-import { acceptanceFiles } from '../../tiers/tiers.js';
+import { gateFiles } from '../../tiers/tiers.js';
 
 describe('the journey', () => {
   it('runs every command on a cluster, in .ci/run', () => {
-    expect(acceptanceFiles()).toContain('cluster/journey/journey.test.ts');
+    expect(gateFiles()).toContain('cluster/journey/journey.test.ts');
     const tried = new Set(steps.flatMap((step) => step.commands));
     // init works on no cluster
     expect([...tried, 'init'].sort()).toEqual(Object.keys(commands).sort());

@@ -2,19 +2,18 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import manifest from '../../../package.json' with { type: 'json' };
+import { lastRelease, releasedCommits } from '../../support/releases.js';
 import { inside, matching, testFiles } from '../../tiers/files.js';
 import { nightly, suiteFiles, suites } from '../../tiers/suites/table.js';
-import { acceptanceFiles, quickFiles } from '../../tiers/tiers.js';
+import { gateFiles, quickFiles } from '../../tiers/tiers.js';
 import { importedBy } from './imported.js';
 
 const tests = join(import.meta.dirname, '..', '..');
 const page = readFileSync(join(tests, '..', 'docs', 'internals', 'testing.md'), 'utf8');
-/** The commits of the releases that are frozen under their version, and have no tag. */
-const untagged: Readonly<Record<string, string>> = { '0.2.0': 'f393f428', '0.3.0': '22943620', '0.4.0': '242d6835' };
 
 describe('the tiers', () => {
   it('have every test file once', () => {
-    expect([...quickFiles(), ...acceptanceFiles(), ...suiteFiles()].sort()).toEqual(testFiles);
+    expect([...gateFiles(), ...suiteFiles()].sort()).toEqual(testFiles);
     expect(testFiles).toEqual(expect.arrayContaining(['unit/support/tiers.test.ts', 'extension/core/policy_test.c']));
   });
 
@@ -29,13 +28,12 @@ describe('the tiers', () => {
 
   it('keep the tests of lost writes, logins, the last release and the embedded provider in .ci/run', () => {
     const kept = [...inside('faults', 'failover linked-wal losses unreplayed-wal'), 'hosts/lifecycle'];
-    expect(acceptanceFiles()).toEqual(
-      expect.arrayContaining(matching([...kept, 'cluster/journey', 'provider/terraform'])),
-    );
+    expect(gateFiles()).toEqual(expect.arrayContaining(matching([...kept, 'cluster/journey', 'provider/terraform'])));
   });
 
   it('leave the sweeps of the unit tests to .ci/run', () => {
-    expect(acceptanceFiles()).toEqual(expect.arrayContaining(matching(['unit/node/sweeps'])));
+    expect(gateFiles()).toEqual(expect.arrayContaining(matching(['unit/node/sweeps'])));
+    expect(quickFiles().filter((file) => file.includes('/sweeps/'))).toEqual([]);
   });
 
   it('refuse a pattern that matches no file', () => {
@@ -49,19 +47,21 @@ describe('the release suites', () => {
     expect(names.filter((name, index) => names.indexOf(name) !== index)).toEqual([]);
   });
 
-  it('take over a cluster of every earlier release, together with .ci/run', () => {
-    const releases = readdirSync(join(tests, 'surface', 'released'))
-      .map((file) => file.replace(/\.txt$/, ''))
-      .filter((release) => release !== manifest.version);
-    expect(releases).toEqual(expect.arrayContaining(Object.keys(untagged)));
-    const takeOvers = [...acceptanceFiles(), ...suiteFiles()]
+  it('take over a cluster of every release', () => {
+    const takeOvers = suiteFiles()
       .filter((file) => importedBy(file).has('support/taken-over.ts'))
       .map((file) => readFileSync(join(tests, file), 'utf8'));
-    const isTakenOver = (release: string) => {
-      const revision = untagged[release] ?? `v?${release}`;
-      return takeOvers.some((text) => new RegExp(`(const released = |testTakeOver\\()'${revision}'`).test(text));
-    };
-    expect(releases.filter((release) => !isTakenOver(release))).toEqual([]);
+    const isTakenOver = (commit: string) =>
+      takeOvers.some((text) => new RegExp(`(const released = |testTakeOver\\()'${commit}'`).test(text));
+    expect(releasedCommits.filter((commit) => !isTakenOver(commit))).toEqual([]);
+  });
+
+  it('know the last release whose surface is frozen', () => {
+    const frozen = readdirSync(join(tests, 'surface', 'released'))
+      .map((file) => file.replace(/\.txt$/, ''))
+      .filter((release) => release.includes('.') && release !== manifest.version)
+      .sort(new Intl.Collator('en', { numeric: true }).compare);
+    expect(frozen.at(-1), 'add the release to test/support/releases.ts').toBe(lastRelease.version);
   });
 
   it('are each in the page on testing', () => {
