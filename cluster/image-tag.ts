@@ -54,7 +54,7 @@ export function patchArgumentsOf({ patchDate }: PatchSettings): Record<string, s
   return patchDate === undefined ? {} : { PATCH_DATE: patchDate };
 }
 
-/** The inverse, for hooks. The servers' stored declaration has no field for the date, because releases must read it. */
+/** The inverse, for hooks. The servers' stored declaration has no field for the date. */
 export function patchSettingsOf(server: { readonly buildArguments: Readonly<Record<string, string>> }): PatchSettings {
   return { patchDate: server.buildArguments['PATCH_DATE'] };
 }

@@ -1,9 +1,6 @@
 /**
  * The forms of a package. The setting `packages` has names of Debian's packages and paths of files. In build arguments,
  * labels and archives, a file has a fingerprint in place of its path: `<name>=<version>@sha256:<checksum>`. Pure.
- *
- * The releases up to 0.3.0 take the text before `=` for the name, so their rules still protect a package in use. They
- * refuse a fingerprint as a setting, and so never install a package of Debian in its place.
  */
 import { postgresVersions } from './postgres-version.js';
 

@@ -120,7 +120,7 @@ export function uriStyleOf(s3: Addressed): NonNullable<S3Store['uriStyle']> {
 
 /**
  * `s3` with that style, which it names only if that is not the endpoint's default. So equal ways to a bucket compare as
- * equal, and the releases without this key can read the record of every bucket that they can reach.
+ * equal.
  */
 export function withUriStyle<S extends Addressed>(s3: S, style = uriStyleOf(s3)): S {
   const plain = { ...s3 };

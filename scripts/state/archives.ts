@@ -52,7 +52,7 @@ const archive = z.strictObject({
       packages: z.array(z.string()),
       preloadLibraries: z.array(z.string()),
       postgresRelease: z.string().optional(),
-      /** @default - 17, so that a release can read what a cluster of its version has recorded */
+      /** @default - 17 */
       postgresVersion: z.int().optional(),
       backup: backupSettings,
     })

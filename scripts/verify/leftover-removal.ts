@@ -37,7 +37,7 @@ const deadline = 3_600_000;
 
 /** By SQLSTATE: undefined_function, lock_not_available. */
 const reasons: Readonly<Record<string, string>> = {
-  '42883': `the primary's image is older than 0.4.0; run ${commandName('start')} first`,
+  '42883': `the primary has an older image; run ${commandName('start')} first`,
   '55P03': `a transaction has stayed open for ${patience}; see pg_stat_activity and pg_prepared_xacts`,
 };
 

@@ -73,7 +73,21 @@ describe(`a cluster that ${released} has made with the embedded provider:`, () =
   });
 
   it(
-    'is rolled by npm start while it is written to, and loses nothing',
+    'is repaired by the commands of this version, before any deploy',
+    async () => {
+      project.checkOutThis();
+      // only its state says which provider it uses
+      rmSync(join(project.directory, '.env'), { force: true });
+      const copied = await project.npm('reinit', 'replica2');
+      expect(copied.status, copied.output).toBe(0);
+      const status = await project.npm('status');
+      expect(status.stdout, status.output).toContain('3 of 3 servers up');
+    },
+    5 * minutes,
+  );
+
+  it(
+    'is rolled by npm start while it is written to and a standby is locked out, and loses nothing',
     async () => {
       const before = await images();
       const begun = performance.now();
@@ -81,9 +95,9 @@ describe(`a cluster that ${released} has made with the embedded provider:`, () =
       try {
         // a gap is only measured between two acknowledged writes
         await goesOn(load, minutes);
-        project.checkOutThis();
-        // only its state says which provider it uses
-        rmSync(join(project.directory, '.env'), { force: true });
+        // its primary does not repair that role by itself
+        await project.sqlAtPrimary('alter role pgraft_replication nologin');
+        await project.sqlAtPrimary('select pg_terminate_backend(min(pid)) from pg_stat_replication');
         const upgraded = await project.start({}, { deadline: 8 * minutes });
         expect(upgraded.status, upgraded.output).toBe(0);
         expect(upgraded.stdout).toContain('Cluster is healthy: 3 of 3 servers up');

@@ -89,11 +89,15 @@ export async function runIn(
   return answerOf(await (onlyReads ? onlyReading(send) : send()));
 }
 
+/** The image itself would only list the commands that it has. */
+const olderImage = 'it has an older image; deploy first';
+
 const codeLine = /(?<=^|; )pgraft-code: ([a-z-]+); /g;
 
 export function answerOf(outcome: DockerOutcome): ImageAnswer {
   const given = [...outcome.problem.matchAll(codeLine)].at(-1)?.[1];
   const problem = outcome.problem.replace(codeLine, '');
   const code = given === undefined ? codeFor(releasedWordings, problem) : failureCodes.find((one) => one === given);
-  return { ...outcome, problem, cause: problem.replace(/^(.*; )?pgraft-(node|pooler|exporter): /, ''), code };
+  const said = problem.replace(/^(.*; )?pgraft-(node|pooler|exporter): /, '');
+  return { ...outcome, problem, cause: code === 'unsupported' ? olderImage : said, code };
 }

@@ -101,15 +101,13 @@ export async function verifyArchive(live: Live, { report, end }: Required<Omit<M
 }
 
 /** The processes of a container that ends get SIGKILL, and have no time to say anything. */
-function failureOf(container: string, { cause, code, isKilled }: ImageAnswer, work: string): UserError {
+function failureOf(container: string, { cause, isKilled }: ImageAnswer, work: string): UserError {
   if (isKilled) {
     return new UserError(
       `${container} was stopped or killed during the ${work}. The archive is not harmed; run this again when ${commandName('status')} shows a primary`,
     );
   }
-  return new UserError(
-    code === 'unsupported' ? `${container} has an older image; deploy first` : `${container}: ${cause}`,
-  );
+  return new UserError(`${container}: ${cause}`);
 }
 
 /** Repeats `meanwhile` until `work` settles. */

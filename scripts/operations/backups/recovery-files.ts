@@ -1,7 +1,6 @@
 /**
  * Leaves with the servers the texts of the files beside the archive in use, so that any primary can write them again
- * (images/server/node/backups/recovery-files.sh). They have a record of their own, because 0.3.0 refuses a list of archives with
- * further fields.
+ * (images/server/node/backups/recovery-files.sh). They have a record of their own.
  */
 import * as z from 'zod';
 import { ofNode, runIn } from '../../access/image/client.js';

@@ -103,8 +103,8 @@ async function recordRehearsal(
 ): Promise<void> {
   try {
     const container = await backupServer(live);
-    const { ok, problem } = await runIn(live.docker, container, ofNode('rehearsed', backup), { input, deadline });
-    if (!ok) throw new UserError(problem);
+    const { ok, cause } = await runIn(live.docker, container, ofNode('rehearsed', backup), { input, deadline });
+    if (!ok) throw new UserError(`${container}: ${cause}`);
   } catch (error) {
     report.note(`warning: ${commandName('status')} will not show this result: ${messageOf(error)}`);
   }

@@ -50,8 +50,7 @@ export async function archivePasswords(
   const input = [...new Set(lines)].map((line) => `${line}\n`).join('');
   const options = { input, deadline: deadlines.store };
   const { ok, cause, code } = await runIn(docker, container, ofNode('store-passwords'), options);
-  if (ok || code === 'no-backups') return undefined;
-  return code === 'unsupported' ? `${container} has the image of an earlier release; deploy first` : cause;
+  return ok || code === 'no-backups' ? undefined : cause;
 }
 
 /**

@@ -76,7 +76,6 @@ function readDate(text: string, today: DateTime): DateTime | { readonly problem:
 function readAgo(text: string, now: number): Reading | undefined {
   const duration = /^(.*)\sago$/is.exec(text)?.[1];
   if (duration === undefined || isVague(text)) return undefined;
-  // chrono comes first, so that a text names the moment that it has named in 0.2.0
   const milliseconds = countBack(text) ?? readDuration(duration, 'ms');
   if (milliseconds === undefined || !DateTime.fromMillis(now - milliseconds).isValid) return undefined;
   return { at: now - Math.round(milliseconds) };

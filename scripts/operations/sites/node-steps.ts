@@ -18,7 +18,6 @@ export async function runStep(container: string, step: NodeCommand, docker: Dock
     end.abort();
   });
   if (outcome.ok) return outcome.stdout.trim();
-  if (outcome.code === 'unsupported') throw new UserError(`${container} has an older image; deploy first`);
   const message = `${container}: ${outcome.cause}`;
   throw isUnanswered(outcome) || outcome.failure !== undefined ? new UnreachableError(message) : new UserError(message);
 }

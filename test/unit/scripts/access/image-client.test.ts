@@ -41,7 +41,8 @@ it.each([
   const { stderr } = node.command(words, input);
   const [first, message = '', end] = stderr.split('\n');
   expect([first, end]).toEqual([`pgraft-code: ${code}`, '']);
-  const expected = { code, problem: message, cause: message.slice('pgraft-node: '.length) };
+  const cause = code === 'unsupported' ? 'it has an older image; deploy first' : message.slice('pgraft-node: '.length);
+  const expected = { code, problem: message, cause };
   expect(answerTo(stderr)).toMatchObject(expected);
   // as a released image says it
   expect(answerTo(message)).toMatchObject(expected);
