@@ -100,6 +100,10 @@ export const table: readonly Row[] = [
     'cluster/start cluster/review cluster/refusals cluster/shared-cluster cluster/examples hosts/lifecycle',
   ),
   feature(
+    ['scripts/migrations/*'],
+    'cluster/upgrade cluster/upgrade-damaged cluster/upgrade-hints cluster/upgrade-declared extension/server/verify-readers hosts/upgrade',
+  ),
+  feature(
     ['scripts/verify/*', 'scripts/commands/verify.ts'],
     'cluster/upgrade-damaged cluster/upgrade-hints extension/server/verify-readers extension/server/verify-rights faults/verification/run-verify',
   ),
