@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { rootCertificates } from 'node:tls';
+import { healthLimits } from './health-limits.js';
 
 export const dayMs = 86_400_000;
 
@@ -11,7 +12,8 @@ export const dayMs = 86_400_000;
  */
 export function dueAt(certificate: X509Certificate): number {
   const { from, to } = validityOf(certificate);
-  return to - Math.min(60 * dayMs, (to - from) / 4);
+  const { limit: days, lifePercent } = healthLimits.PgraftCertificateExpires;
+  return to - Math.min(days * dayMs, ((to - from) * lifePercent) / 100);
 }
 
 /** The certificates in a PEM text, in their order. Other blocks are skipped. @throws Error when one is malformed */

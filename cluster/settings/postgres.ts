@@ -185,12 +185,19 @@ export function reloadableLines({
   });
 }
 
-/** As in images/server/node/postgres/limits.sh: what the servers get beside a declared `maxConsumers`, and all senders without it. */
-const [serversShare, sharedSenders] = [24, 20];
+/**
+ * Slots and senders beside the consumers': each of eight other servers may copy the data on two connections, and query on
+ * a third. Each has two slots, and a third while it is cloned as a new member.
+ */
+export const serversShare = 24;
+/** The consumers' slots, unless `maxConsumers` is declared. */
+export const defaultConsumers = 20;
+/** All senders, unless `maxConsumers` is declared. */
+const sharedSenders = 20;
 
 /** What consumers may have in a cluster of so many servers, and how many replication origins its subscriptions may. */
 export function consumerRoom(maxConsumers: number | undefined, servers: number) {
-  const slots = maxConsumers ?? 20;
+  const slots = maxConsumers ?? defaultConsumers;
   return { slots, connections: maxConsumers ?? sharedSenders - (servers - 1), origins: slots + serversShare };
 }
 
@@ -205,10 +212,11 @@ export function consumersOf(senders: number): number | undefined {
 }
 
 /**
- * The settings that must be at least as high on a standby as on the primary (safety.md R20), with the defaults of
- * images/server/node/postgres/limits.sh. `max_wal_senders` follows from `maxConsumers`.
+ * The settings that must be at least as high on a standby as on the primary (safety.md R20). The defaults are
+ * PostgreSQL's, with one more worker for `pgraft way in`, which keeps its slot. `max_wal_senders` follows from
+ * `maxConsumers`. `npm run docs` gives these numbers to the servers' entry point.
  */
-const limitDefaults: Readonly<Record<string, number>> = {
+export const limitDefaults: Readonly<Record<string, number>> = {
   max_connections: 100,
   max_worker_processes: 9,
   max_prepared_transactions: 0,

@@ -1,6 +1,6 @@
 /** PostgreSQL's client programs, run inside a server's container. The temporary server has no other way in. */
+import { asOptions, sessionSettings, superuserSettings } from '../../cluster/session-settings.js';
 import type { Engine } from './engine.js';
-import { sessionSettings } from './sql.js';
 import { waitForExit } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
 
@@ -28,7 +28,6 @@ export interface Program {
 const deadline = 86_400_000;
 /** How much of the end of a program's standard error is kept. */
 const errorCharacters = 20_000;
-const onlyForSuperusers = ['session_preload_libraries', 'event_triggers'];
 const formats = ['TimeZone', 'DateStyle', 'IntervalStyle', 'lc_monetary', 'extra_float_digits', 'bytea_output'];
 
 export const psql = ['psql', '-XAtq', '--set', 'ON_ERROR_STOP=1'];
@@ -36,15 +35,14 @@ export const psql = ['psql', '-XAtq', '--set', 'ON_ERROR_STOP=1'];
 function execArguments({ session, command }: Program): string[] {
   const { container, socket, database = 'postgres', login, hasOwnFormats = false } = session;
   // a dump has amounts of money as lc_monetary prints them
-  const options = Object.entries({ ...sessionSettings, search_path: 'pg_catalog,pg_temp', lc_monetary: 'C' })
+  const settings = Object.entries({ ...sessionSettings, search_path: 'pg_catalog,pg_temp', lc_monetary: 'C' })
     .filter(([name]) => !hasOwnFormats || !formats.includes(name))
-    .filter(([name]) => login === undefined || !onlyForSuperusers.includes(name))
-    .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', '\\ ')}`);
+    .filter(([name]) => login === undefined || !superuserSettings.includes(name));
   // --dbname would take a name with "=" for a connection string
   const variables = [
     `PGDATABASE=${database}`,
     `PGUSER=${login ?? 'postgres'}`,
-    `PGOPTIONS=${options.join(' ')}`,
+    `PGOPTIONS=${asOptions(Object.fromEntries(settings))}`,
     ...(socket === undefined ? [] : [`PGHOST=${socket}`]),
   ];
   return ['exec', '--interactive', ...variables.flatMap((variable) => ['--env', variable]), container, ...command];

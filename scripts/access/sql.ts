@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { addressOf, type Endpoint } from '../../cluster/endpoints.js';
+import { asOptions, sessionSettings } from '../../cluster/session-settings.js';
 import { within } from '../lib/clock.js';
 import { codeOf, messageOf } from '../lib/errors.js';
 import { mayChange } from '../lib/one-reading.js';
@@ -11,48 +12,11 @@ import { deadlineOn, type Engine } from './engine.js';
 import { openEngines, type Engines } from './engines.js';
 import { tooManyConnections, type Patience } from './patience.js';
 
-/**
- * Settings our sessions rely on. Sent at login, they override postgresql.conf, ALTER DATABASE and ALTER ROLE.
- * images/server/node/lib/session.sh has the same.
- */
-export const sessionSettings = {
-  // Older clusters have the extension in public, newer ones in pg_catalog.
-  search_path: 'public',
-  role: 'none',
-  // A missing library or a failing login trigger would lock us out.
-  session_preload_libraries: '',
-  local_preload_libraries: '',
-  event_triggers: 'off',
-  default_transaction_read_only: 'off',
-  // a standby has no serializable transactions
-  default_transaction_isolation: 'read committed',
-  default_transaction_deferrable: 'off',
-  statement_timeout: '0',
-  transaction_timeout: '0',
-  lock_timeout: '0',
-  idle_session_timeout: '0',
-  idle_in_transaction_session_timeout: '0',
-  synchronous_commit: 'on',
-  exit_on_error: 'off',
-  client_min_messages: 'warning',
-  client_encoding: 'UTF8',
-  DateStyle: 'ISO',
-  IntervalStyle: 'postgres',
-  TimeZone: 'UTC',
-  extra_float_digits: '1',
-  bytea_output: 'hex',
-  quote_all_identifiers: 'off',
-  array_nulls: 'on',
-  standard_conforming_strings: 'on',
-} as const;
-
 export const sessionOptions = optionsWith({});
 
-/** The `options` connection parameter. Spaces separate options unless escaped with a backslash. */
+/** The `options` connection parameter. */
 function optionsWith(settings: Readonly<Record<string, string>>): string {
-  return Object.entries({ ...sessionSettings, ...settings })
-    .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', '\\ ')}`)
-    .join(' ');
+  return asOptions({ ...sessionSettings, ...settings });
 }
 
 export const { escapeIdentifier, escapeLiteral } = pg;

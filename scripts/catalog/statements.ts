@@ -1,6 +1,7 @@
 /** The SQL that makes and changes roles and databases. A password reaches it only as a verifier. Pure. */
 import { connectGroup, maySetRole, readGroup, writeGroup } from '../../cluster/catalog.js';
-import { escapeIdentifier as quoted, escapeLiteral as literal, sessionSettings } from '../access/sql.js';
+import { sessionSettings } from '../../cluster/session-settings.js';
+import { escapeIdentifier as quoted, escapeLiteral as literal } from '../access/sql.js';
 import type { DatabaseChange, RoleChange } from './changes.js';
 import type { Attributes } from './existing.js';
 import { extensionSql } from './extension-sql.js';

@@ -1,6 +1,7 @@
 /** Status lines and problems for the cluster's backups. Pure. */
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
+import { statusLimit } from '../../cluster/health-limits.js';
 import { scheduleText } from '../../cluster/settings/backup.js';
 import { openGap, restorableRanges } from './backups.js';
 import type { Backup, BackupsView, Fault } from '../access/view-details.js';
@@ -125,7 +126,7 @@ export function backupProblems(view: ClusterView): string[] {
     );
   }
   problems.push(...faultProblems(backups));
-  const planned = schedule === 'never' ? Number.POSITIVE_INFINITY : 25 * hour;
+  const planned = schedule === 'never' ? Number.POSITIVE_INFINITY : statusLimit('PgraftBackupMissing') * hour;
   if (failure === undefined && underWay === undefined && newest !== undefined) {
     if (Date.parse(view.takenAt) - newest.stop > planned) {
       problems.push(

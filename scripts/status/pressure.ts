@@ -1,4 +1,5 @@
 /** Reads backlogs that can eventually stop a server or slow a failover: WAL, slots, transactions and replay. */
+import { statusLimit } from '../../cluster/health-limits.js';
 import { readEach, type OnUnknown, type ServerEndpoint, type Sql } from '../access/sql.js';
 import { pressure, type Pressure } from '../access/view-details.js';
 import { gaugesFile, roomFile } from '../access/image/paths.js';
@@ -28,7 +29,7 @@ const query = `
            (select current_setting('archive_command') = '' and current_setting('archive_library') = '' as nowhere) n,
            (select count(*) as waiting, min(modification) as oldest from pg_ls_archive_statusdir() where name like '%.ready') f,
            lateral (select greatest(oldest, archived) as still) s,
-           lateral (select case when waiting > 0 and not nowhere and still < now() - interval '5 minutes' then still end as late) l
+           lateral (select case when waiting > 0 and not nowhere and still < now() - interval '${statusLimit('PgraftArchivingLate')} s' then still end as late) l
      where (current_setting('archive_mode') = 'always' or current_setting('archive_mode') = 'on' and not standby)
        and (failed is not null or late is not null or waiting > 0 and nowhere)
   ) as archiving, json_build_object(

@@ -2,6 +2,7 @@
 import prettyMs from 'pretty-ms';
 import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
+import { statusLimit } from '../../cluster/health-limits.js';
 import { momentText } from './backup-lines.js';
 import type { Docker } from '../access/docker.js';
 import type { OnUnknown, Sql } from '../access/sql.js';
@@ -28,7 +29,7 @@ const eventsQuery = `
 
 const day = 86_400_000;
 /** Fewer failovers in a day are not worth a remark. */
-const repeated = 3;
+const repeated = statusLimit('PgraftRepeatedFailovers');
 /** Milliseconds. The next server is often promoted before the processes of the former primary have all exited. */
 const exitTime = 30_000;
 

@@ -1,5 +1,6 @@
 /** Conditions that an operator should know about but that do not make the cluster unhealthy. Pure. */
 import { commandName } from '../../base/commands.mjs';
+import { statusLimit } from '../../cluster/health-limits.js';
 import { architectureRemarks } from './architecture.js';
 import { keyRemarks } from './backup-lines.js';
 import { tlsRemarks } from './certificates.js';
@@ -26,7 +27,7 @@ import { versionRemarks } from './version.js';
 import { storageRemarks } from './storage.js';
 
 /** Report a standby that lags by at least this many bytes. */
-const notableLag = 16 * 1024 * 1024;
+const notableLag = statusLimit('PgraftReplayLags') * 1024 * 1024;
 
 /** Remarks on unread details, links, failovers, lag, backlogs, a changed password, a broken exporter and settings. */
 export function remarksOf(view: ClusterView): string[] {

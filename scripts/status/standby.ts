@@ -1,13 +1,14 @@
 /** What the status has in place of Raft's state for a standby cluster or a demoted one. Pure. */
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
+import { statusLimit } from '../../cluster/health-limits.js';
 import type { FollowFacts } from '../access/follow-facts.js';
 import type { NodeState } from '../access/node-state.js';
 import { primaryOf, type ClusterView, type NodeView } from '../access/view.js';
 import { momentText } from './backup-lines.js';
 
-/** Seconds beyond the delay, as in the alert PgraftStandbyClusterLags. */
-const lagLimit = 300;
+/** Seconds beyond the delay. */
+const lagLimit = statusLimit('PgraftStandbyClusterLags');
 
 export interface StandbyView {
   readonly role: NonNullable<NodeState['site']>;

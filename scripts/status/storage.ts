@@ -1,11 +1,11 @@
 /** Each server's free space and transaction age on the status page, room for a clone, and buffers that leave a machine unused. Pure. */
 import { commandName } from '../../base/commands.mjs';
+import { statusLimit } from '../../cluster/health-limits.js';
 import { findNode, type ClusterView } from '../access/view.js';
 import { sizeText } from './format.js';
 import { standbyOf } from './standby.js';
 
-/** As the alerts in monitoring/alerts.yml. */
-const limits = { freeShare: 0.1, transactionAge: 1e9 };
+const limits = { freeShare: statusLimit('PgraftDiskNearlyFull'), transactionAge: statusLimit('PgraftTransactionAge') };
 
 /** As images/server/pgraft/core/room.c. */
 const highestFloor = 256 * 1024 ** 2;

@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
+import { archiveIsDamaged } from '../../../cluster/archive-damage.js';
 import type { Companion } from '../../../cluster/image-tag.js';
 import type { PoolerSpec } from '../../../cluster/pooler.js';
 import { exportersOf, peerEndpoint, type ClusterTopology } from '../../../cluster/topology.js';
@@ -200,9 +201,7 @@ const archiveMetrics = `
     language plpgsql stable security definer set search_path = pg_catalog, pg_temp
     as $$ begin
       if to_regclass('public.pgraft_archives') is not null then
-        select (missing_since is not null
-                 or exists (select from public.pgraft_archive_faults where archive = name and not superseded)
-                 or exists (select from public.pgraft_archive_gaps where until > newest_start))::int,
+        select ${archiveIsDamaged}::int,
                extract(epoch from verified)
           into damaged, verified_timestamp_seconds
           from public.pgraft_archives where name = ${archiveNameSql};

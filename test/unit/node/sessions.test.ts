@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { sessionSettings } from '../../../scripts/access/sql.js';
+import { sessionSettings } from '../../../cluster/session-settings.js';
 import { entryPointFiles } from './entry-point-files.js';
 import { NodeShell } from './node-shell.js';
 

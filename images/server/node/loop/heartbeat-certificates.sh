@@ -2,8 +2,7 @@
 #
 # Stops the heartbeat's calls shortly before clients reject the cluster's certificate, which the servers and the poolers
 # share. A deploy renews it long before that (dueAt in cluster/certificates.ts), so the calls stop only if nobody deploys.
-
-readonly least_certificate_days=7 least_certificate_percent=10 # of its life; the shorter time counts
+# The limit is least_certificate_days, or least_certificate_percent of its life if that is shorter (lib/constants.sh).
 
 # judge_certificates: adds to the caller's `faults`. A chain or a bundle may have certificates that no client needs, such
 # as the expired predecessor of a CA. So a CA counts only if no path to a root is left without it.

@@ -1,28 +1,11 @@
 # shellcheck shell=bash
 #
-# The conditions under which the heartbeat calls its URL (heartbeat.sh). Each is an alert of monitoring/alerts.yml, and a
-# test holds the numbers equal. Only the certificates have another limit (heartbeat-certificates.sh). What cannot be
+# The conditions under which the heartbeat calls its URL (heartbeat.sh). Each is an alert of monitoring/alerts.yml.
+# lib/constants.sh has their limits, and in `heartbeat_patience` the seconds for which each fault is tolerated. What cannot be
 # measured counts as a fault.
 #
 # A fault is tolerated only by a server that has seen the condition hold, and only for the alert's time from then on. So a
 # restart forgives nothing. The standbys watch too, so that a new primary knows for how long the former one has been gone.
-
-# By alert: the seconds for which a fault is tolerated.
-declare -grA heartbeat_patience=(
-  [PgraftServerDown]=120
-  [PgraftServerNotServing]=600
-  [PgraftFailoverUnsafe]=120
-  [PgraftPoolerCutOff]=120
-  [PgraftDiskNearlyFull]=300
-  [PgraftArchivingLate]=300
-  [PgraftBackupFailed]=900
-  [PgraftBackupDamaged]=0
-  [PgraftRecoveryFilesAtRisk]=300
-  [PgraftBackupMissing]=3600
-  [PgraftStandbyClusterNotFollowing]=300
-  [PgraftStandbyClusterLags]=60
-)
-readonly least_free_percent=10 longest_wal_wait=600 oldest_backup_hours=26 longest_follow_lag=300
 
 declare -gA last_held=() # by alert and subject, in the milliseconds of `clock`
 declare -gA last_fault=() # by alert and subject: what had lasted too long when it was last judged
@@ -182,12 +165,7 @@ readonly archiving_works="
   SELECT (count(*) FILTER (WHERE name LIKE '%.history.ready' OR modification < now() - interval '$longest_wal_wait s') = 0)::int
     FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'"
 
-# As the exporter's pgraft_backup_damaged (scripts/operations/clients/companions.ts).
-readonly archive_is_sound="
-  SELECT (count(*) = 0)::int FROM pgraft_archives
-   WHERE name = :'archive' AND (missing_since IS NOT NULL
-      OR EXISTS (SELECT FROM pgraft_archive_faults WHERE archive = name AND NOT superseded)
-      OR EXISTS (SELECT FROM pgraft_archive_gaps WHERE until > newest_start))"
+readonly archive_is_sound="SELECT (count(*) = 0)::int FROM pgraft_archives WHERE name = :'archive' AND $archive_is_damaged"
 
 # judge_archive: only the primary knows these. Without backups their conditions hold, so a first backup gets its time.
 judge_archive() {

@@ -5,24 +5,18 @@
 # until the primary's WAL lowers that. The primary itself takes the lower value at the start after `pgraft-node lower`:
 # with hot_standby off, PostgreSQL skips the check.
 
-# Slots and senders beside the consumers': each of eight other servers may copy the data on two connections, and query on
-# a third. Each has two slots, and a third while it is cloned as a new member.
+# lib/constants.sh has the limits' names in postgresql.conf, their defaults, and the servers' share of slots and senders.
 # Unless maxConsumers is declared, the senders stay as in the released versions, whose standbys cannot follow a
-# primary with more (server/consumer_limit.h). cluster/settings/postgres.ts has the same.
-readonly servers_share=24
-max_consumers=20 wal_senders=20
+# primary with more (server/consumer_limit.h).
+max_consumers="$default_consumers"
 if [[ "${PGRAFT_MAX_CONSUMERS:-}" =~ ^[1-9][0-9]*$ ]]; then
-  max_consumers="$PGRAFT_MAX_CONSUMERS" wal_senders=$((PGRAFT_MAX_CONSUMERS + servers_share))
+  max_consumers="$PGRAFT_MAX_CONSUMERS"
+  limit_defaults+=([max_wal_senders]=$((PGRAFT_MAX_CONSUMERS + servers_share)))
 fi
-readonly max_consumers wal_senders
+limit_defaults+=([superuser_reserved_connections]=3)
+readonly max_consumers limit_defaults
 
-# The names in postgresql.conf, the defaults, and the labels in pg_controldata. The defaults are PostgreSQL's, with one
-# more worker for `pgraft way in`, which keeps its slot. cluster/settings/postgres.ts has the same.
-readonly limit_names=(max_connections max_worker_processes max_prepared_transactions max_locks_per_transaction max_wal_senders)
-declare -rA limit_defaults=(
-  [max_connections]=100 [max_worker_processes]=9 [max_prepared_transactions]=0 [max_locks_per_transaction]=64
-  [max_wal_senders]="$wal_senders" [superuser_reserved_connections]=3
-)
+# The labels in pg_controldata.
 declare -rA limit_labels=(
   [max_connections]='max_connections setting' [max_worker_processes]='max_worker_processes setting'
   [max_prepared_transactions]='max_prepared_xacts setting' [max_locks_per_transaction]='max_locks_per_xact setting'
