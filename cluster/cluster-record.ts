@@ -16,6 +16,8 @@ const firstDeploy = z.strictObject({
   attempt: z.int(),
   /** The cluster has formed. */
   finished: z.boolean(),
+  /** Join has begun, so a server may be a member, and it is not finished. */
+  joins: z.literal(true).optional(),
   /** `start --begin-empty` has begun it, and it is not finished. */
   beginsEmpty: z.literal(true).optional(),
 });
@@ -68,10 +70,13 @@ export function readRecord(path: string): ClusterRecord {
   return record ?? readFormerRecord(dirname(path));
 }
 
-/** The number of this attempt at the first deploy. It is frozen once the cluster has formed, to keep plans empty. */
+/**
+ * The number of this attempt at the first deploy. It is frozen before any server can be a member: a new number replaces
+ * Guard, and Terraform then removes all outdated servers before it creates one (decision 0006).
+ */
 export function currentAttempt(last: ClusterRecord['firstDeploy']): number {
   if (last === undefined) return 1;
-  return last.finished ? last.attempt : last.attempt + 1;
+  return last.finished || last.joins === true ? last.attempt : last.attempt + 1;
 }
 
 /** A newer version's record is not damaged: commands must get far enough to read the cluster, or to name that version. */

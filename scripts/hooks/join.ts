@@ -3,7 +3,7 @@ import { declaredPolicy, hasRules } from '../../cluster/access.js';
 import { readHookCall, readHookCatalog, type HookCluster } from '../../cluster/hook-input.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
-import { finishFirstDeploy, recordMachines } from '../state/deploy-record.js';
+import { beginJoining, finishFirstDeploy, recordMachines } from '../state/deploy-record.js';
 import { openReport, type Report } from '../lib/report.js';
 import { afresh, withOneReading } from '../lib/one-reading.js';
 import { readSecrets, secretsPath, writeSecrets } from '../state/secrets.js';
@@ -34,6 +34,7 @@ await main(async () => {
   forgetFormerState(projectDirectory, cluster.prefix);
   // no other hook precedes a change of the backup settings alone, or the retry of a failed Join
   await checkAndPrepareDeploy(cluster);
+  beginJoining(cluster.prefix);
   const report = openReport();
   await withOneReading(async () => {
     await formOrVerify(cluster, report);

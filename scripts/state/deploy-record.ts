@@ -75,6 +75,12 @@ export function hasBeginEmptyFlag(prefix: string, root = projectDirectory): bool
   return isResumed || process.env[hookBeginEmptyVariable] === prefix;
 }
 
+/** Call before any server gets the secrets. From then on, a resumed first deploy is no new attempt. */
+export function beginJoining(prefix: string, root = projectDirectory): void {
+  const { firstDeploy } = readRecord(recordPath(root, prefix));
+  if (firstDeploy?.finished === false) changeRecord(prefix, { firstDeploy: { ...firstDeploy, joins: true } }, root);
+}
+
 /** Record that the cluster has formed. A cluster that predates the record has no first deploy to finish. */
 export function finishFirstDeploy(prefix: string, root = projectDirectory): void {
   const { firstDeploy } = readRecord(recordPath(root, prefix));

@@ -4,7 +4,7 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import type { HookName } from '../../cluster/hooks.js';
 import { parseSettings } from '../../cluster/settings/sources.js';
 import { clusterTopology } from '../../cluster/topology.js';
-import { beginFirstDeploy, finishFirstDeploy } from '../../scripts/state/deploy-record.js';
+import { beginFirstDeploy, beginJoining, finishFirstDeploy } from '../../scripts/state/deploy-record.js';
 import { type Block, resources, synthesize } from './synthesize.js';
 import { programVersion } from '../../base/version.mjs';
 
@@ -192,6 +192,7 @@ describe('the hooks of three servers', () => {
     };
     expect(triggersAfter(beginFirstDeploy, finishFirstDeploy)).toBeUndefined();
     expect(triggersAfter(beginFirstDeploy)).toEqual({ attempt: '2' });
+    expect(triggersAfter(beginFirstDeploy, beginJoining)).toBeUndefined();
     expect(triggersAfter(beginFirstDeploy, beginFirstDeploy, finishFirstDeploy)).toEqual({ attempt: '2' });
   });
 

@@ -7,6 +7,7 @@ import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { RollingUpdateLock } from '../../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { readPoolerState } from '../../status/sidecars.js';
 import { comparisonLimit } from '../members/expect-agreement.js';
 import { describeHolder, type DepartureTools } from '../members/departure-tools.js';
@@ -32,6 +33,14 @@ export async function preparePoolerReplacement(
     return;
   }
   const { container } = running;
+  // A new attempt at the first deploy removes the poolers of all machines before it creates one (decision 0006).
+  if (
+    isFirstDeployUnfinished(live.prefix) &&
+    !(await readPoolerState(live.docker, container, deadlines.state)).serves
+  ) {
+    report.note(`nothing to do: ${container} has no clients before the first deploy has ended`);
+    return;
+  }
   const take = async () => {
     expectRun();
     const other = lock.take(

@@ -34,6 +34,15 @@ export function whyRollingIsDone(
   return member ? undefined : `${container} is no member of the Raft group`;
 }
 
+/**
+ * Whether the first deploy has stopped before every server had its data. Only Join can complete such a group, and it
+ * comes after the roll, so a roll must not wait for that group to be healthy.
+ */
+export function isHalfFormed(view: ClusterView | undefined): boolean {
+  const waits = ({ entryPoint }: NodeView) => entryPoint?.asked === true && entryPoint.state.formation === 'token';
+  return view?.nodes.some(waits) === true;
+}
+
 /** `declared` with the port on which the server listens. Roll refuses another raftPort only if it knows that. */
 export function deployedRaftAddress(declared: string, { environment = [] }: Pick<Container, 'environment'>): string {
   const port = portOf(variablesIn(environment).get('PGRAFT_LISTEN_ADDRESS') ?? '');

@@ -15,7 +15,7 @@ import { lowersAfterRoll } from '../../migrations/untimed-pause.js';
 import { openWatch, readCluster } from '../../access/read.js';
 import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
 import { describeHolder, existing, type DepartureTools } from './departure-tools.js';
-import { isMember, whyRollingIsDone, whyUnreachable } from './departure.js';
+import { isHalfFormed, isMember, whyRollingIsDone, whyUnreachable } from './departure.js';
 import { comparisonLimit } from './expect-agreement.js';
 import { awaitMigrations } from '../clients/await-migrations.js';
 import { spareStandby } from '../clients/hold-clients.js';
@@ -92,6 +92,7 @@ async function whyDone(input: InputOf<'roll'>, { live, cluster }: DepartureTools
   if (own?.status === 'created') return `${input.container} was never started`;
   const containerExists = own !== undefined;
   const view = await readCluster(live, { objects });
+  if (containerExists && isHalfFormed(view)) return 'the first deploy has not formed the cluster yet';
   return whyRollingIsDone(input, { containerExists, member: isMember(view, input.node, live.secrets?.formed) });
 }
 
@@ -180,7 +181,7 @@ class Replacement {
 
   #isDone(view: ClusterView, containers: readonly Container[]): boolean {
     const { containerId, node } = this.input;
-    return !containers.some(({ id }) => id === containerId) || !isMember(view, node, true);
+    return !containers.some(({ id }) => id === containerId) || !isMember(view, node, true) || isHalfFormed(view);
   }
 
   /** The containers that must be removed or replaced before this one. */

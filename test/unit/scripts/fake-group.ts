@@ -18,6 +18,8 @@ export interface FakeServer {
   lag: number;
   hasData: boolean;
   configured: boolean;
+  /** The first deploy has not brought it its data yet. @default false */
+  hasToken?: boolean;
 }
 
 export class FakeGroup {
@@ -90,12 +92,12 @@ export class FakeGroup {
     return container(id, { id: containerId, definition, status: up ? 'running' : 'exited' });
   }
 
-  #state({ hasData, configured, member }: FakeServer) {
+  #state({ hasData, configured, member, hasToken = false }: FakeServer) {
     const whole = { data: 'present', incarnation: 'match', phase: 'running' } as const;
     return state({
       ...(hasData ? whole : {}),
       configured: configured ? 'yes' : 'no',
-      formation: member === 'none' ? 'none' : 'consumed',
+      formation: hasToken ? 'token' : member === 'none' ? 'none' : 'consumed',
     });
   }
 

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { currentAttempt, readRecord, recordPath } from '../../../../cluster/cluster-record.js';
 import {
   beginFirstDeploy,
+  beginJoining,
   changeRecord,
   finishFirstDeploy,
   forgetRecord,
@@ -37,6 +38,12 @@ describe('the record of a cluster', () => {
     finishFirstDeploy('pgraft', root);
     expect(isFirstDeployUnfinished('pgraft', root)).toBe(false);
     expect(attempt()).toBe(2);
+  });
+
+  it('counts no further attempt once a server may be a member', () => {
+    beginFirstDeploy('pgraft', root);
+    beginJoining('pgraft', root);
+    expect([attempt(), isFirstDeployUnfinished('pgraft', root)]).toEqual([1, true]);
   });
 
   it('is not made for a cluster that formed without one, nor kept for one that is gone', () => {

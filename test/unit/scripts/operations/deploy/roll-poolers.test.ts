@@ -7,6 +7,7 @@ import {
   finishPoolerReplacement,
   preparePoolerReplacement,
 } from '../../../../../scripts/operations/deploy/roll-poolers.js';
+import { beginFirstDeploy } from '../../../../../scripts/state/deploy-record.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { fakeClock, fakeDocker, ok, silentReport } from '../../fakes.js';
 import { newHome } from '../tls/world.js';
@@ -49,6 +50,11 @@ describe("a machine's poolers", () => {
     expect(await prepare(1)).toBe(false);
     expect(await prepare(2, async () => finish(1))).toBe(true);
     expect(lock.holder()?.container).toBe('pgraft-rw-2');
+  });
+
+  it('take no lock in a resumed first deploy, which removes all of them before it creates one', async () => {
+    beginFirstDeploy('pgraft');
+    expect([await prepare(2), await prepare(1), lock.holder()]).toEqual([false, false, undefined]);
   });
 
   it('wait for a server, also for that of their own machine, and it for them', async () => {

@@ -134,6 +134,14 @@ describe('prepareReplacement', () => {
     expect(lock.current).toMatchObject({ node: 2, what: 'is replaced' });
   });
 
+  it('takes no lock and waits for no health while the first deploy has left servers without data', async () => {
+    const group = new FakeGroup(3);
+    for (const id of [2, 3]) Object.assign(group.server(id), { hasData: false, hasToken: true });
+    const lock = fakeLock();
+    for (const id of [1, 2, 3]) await rolling(group, id, { lock }).work();
+    expect([lock.log, group.done]).toEqual([[], []]);
+  });
+
   it('serializes three parallel hooks, with the primary last and after a switchover', async () => {
     const group = new FakeGroup(3);
     const lock = fakeLock();
