@@ -12,6 +12,7 @@ import { backupServer, readBackupsOf } from './make-backup.js';
 
 /** The backup of a large database takes hours, and goes on without the deploy. */
 const deadline = 60_000;
+const listDeadline = 20_000;
 const queryDeadline = 5_000;
 
 /** Only warns if there is none in time: the cluster is as declared, and the status shows the rest. */
@@ -22,7 +23,12 @@ export async function awaitFirstBackup(live: Live, report: Report): Promise<void
   };
   try {
     // from the store: a server that has just been replaced has not read its list yet
-    if ((await readBackupsOf(live, await backupServer(live))).made.length > 0) return;
+    if ((await readBackupsOf(live, await backupServer(live), listDeadline)).made.length > 0) return;
+  } catch (error) {
+    report.note(`warning: whether the cluster has a backup is not known: ${messageOf(error)}`);
+    return;
+  }
+  try {
     await waitUntil('the first backup', async () => hasBackup(live), {
       deadline,
       every: 1_000,

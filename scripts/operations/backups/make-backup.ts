@@ -130,8 +130,10 @@ export async function backupServer(live: Live): Promise<string> {
 }
 
 /** @throws UserError when the cluster has no backups, or the store does not answer */
-export async function readBackupsOf({ docker }: Live, container: string) {
-  const outcome = await runIn(docker, container, ofNode('backups'), { deadline: deadlines.list });
+export async function readBackupsOf({ docker }: Live, container: string, deadline = deadlines.list) {
+  const outcome = await runIn(docker, container, ofNode('backups'), { deadline });
+  if (outcome.timedOut === true)
+    throw new UserError(`${container}: the backup store has not answered within ${deadline / 1000} s`);
   if (!outcome.ok) throw new UserError(outcome.cause);
   return readInfo(outcome.stdout);
 }

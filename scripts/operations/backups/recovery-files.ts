@@ -27,6 +27,12 @@ export function descriptionFiles({ name, continues }: Archive): Map<string, stri
   return new Map(continues === undefined ? [] : [[`${name}.json`, `${JSON.stringify({ continues })}\n`]]);
 }
 
+/** Whether the key of `archive` was once put into the store for its present recipients. @throws RecordsUnansweredError */
+export async function wasSealed({ prefix, docker }: Servers, archive: Archive): Promise<boolean> {
+  const { files = {} } = (await readServerRecords(prefix, docker)).get(record) ?? {};
+  return archive.recipients !== undefined && sealedFileName(archive, archive.recipients) in files;
+}
+
 /**
  * Changes nothing if the servers have the texts.
  *

@@ -1,19 +1,23 @@
 /** Puts into the store what a recovery needs beside the archives: their sealed keys, and what the one in use continues. */
 import { createHash } from 'node:crypto';
+import { commandName } from '../../../base/commands.mjs';
 import { currentArchive, readArchives, writeArchives, type Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { seal, sealedFileName, sealedPart } from '../../state/sealed-keys.js';
 import { changeArchives, type Servers } from './archive-record.js';
-import { descriptionFiles, leaveRecoveryFiles } from './recovery-files.js';
+import { descriptionFiles, leaveRecoveryFiles, wasSealed } from './recovery-files.js';
 import { putBeside } from './store-files.js';
+
+/** Milliseconds. A deploy waits no longer for what can only be a warning. */
+const warningLimit = 20_000;
 
 /**
  * Call after changeArchives(), and before a server gets a new archive. It writes nothing while nothing has changed.
  * Earlier archives are sealed into the present store, because theirs may be out of reach.
  *
  * @param servers the first one writes the files
- * @param isOptional a failure is a warning, as it always is without recipients
+ * @param isOptional a failure is a warning, as it always is without recipients, and if only the settings beside a sealed key are new
  * @throws UserError when the keys cannot be sealed
  */
 export async function sealArchives(
@@ -37,8 +41,13 @@ export async function sealArchives(
     done.set(archive.name, { ...done.get(archive.name), sealed });
   }
   const sealed = recipients && digestOf(inUse, inUse);
+  let isRenewal = false;
   try {
-    if (files.size > 0) await putBeside(inUse, files, { container, docker });
+    if (files.size > 0) {
+      isRenewal = await wasSealed(servers, inUse);
+      const mayFail = isOptional || isRenewal || recipients === undefined;
+      await putBeside(inUse, files, { container, docker }, mayFail ? warningLimit : undefined);
+    }
     await leaveRecoveryFiles(servers, inUse, { sealed, written: files });
     if (files.size === 0) return;
     await changeArchives(servers, () => {
@@ -52,6 +61,12 @@ export async function sealArchives(
     if (recipients === undefined) {
       report.note(
         `warning: the backup store might lack the note that says which earlier archive ${inUse.name} continues: ${error.message}`,
+      );
+      return;
+    }
+    if (isRenewal) {
+      report.note(
+        `warning: the sealed keys in the backup store might still have the former settings, with which a recovery would begin; ${commandName('start')} renews them when the store is back: ${error.message}`,
       );
       return;
     }

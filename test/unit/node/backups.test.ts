@@ -40,6 +40,17 @@ describe('pgraft-node backup-settings', () => {
     expect(node.has(`${volume}/cluster/backup.certificate`)).toBe(false);
   });
 
+  it('asks the store about other keys, and not about another retention', () => {
+    tell(...given);
+    const primaryWithoutStore = (...lines: string[]) =>
+      node.call(
+        `is_primary() { true; }; open_archive() { fail 'the store is down'; }; printf '%s\\n' "$@" | command_backup_settings`,
+        lines,
+      );
+    expect(primaryWithoutStore(...given, 'repo1-retention-full=3')).toMatchObject({ status: 0, stderr: '' });
+    expect(primaryWithoutStore(...given, 'repo1-s3-key=new').stderr).toContain('the store is down');
+  });
+
   it('does not report the backups of a closed archive for the next one', () => {
     tell(...given);
     node.write(list, '[]');

@@ -21,15 +21,20 @@ command_backup_settings() {
     durable_remove "$store_certificate_file"
     return
   fi
-  before="$(cat "$store_file" 2>/dev/null || true)"
+  before="$(way_to_store)"
   if [[ -z "$before" || "$store" != *"$(read_store_key)"$'\n'* ]]; then
     durable_write "$new_archive_file" "$(sed -n 's|^repo1-path=.*/||p' <<<"$store")"
   fi
   write_store "$store_file" "$store_certificate_file"
   durable_write "$backup_plan_file" "$(printf '%s\n' "${others[@]}")"$'\n'
-  if [[ "$before" != "$(cat "$store_file")" ]] && is_primary; then
+  if [[ "$before" != "$(way_to_store)" ]] && is_primary; then
     open_archive
   fi
+}
+
+# way_to_store: prints the settings without the retention, whose change must not need the store to be up.
+way_to_store() {
+  grep -v '^repo1-retention-' "$store_file" 2>/dev/null || true
 }
 
 # leave_archive <the next one, if any>: archives the current segment, so that a closed archive has every commit, and drops

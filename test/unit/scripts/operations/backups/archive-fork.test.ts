@@ -118,6 +118,18 @@ describe('a deploy', () => {
     expect(listings()).toHaveLength(1);
   });
 
+  it('changes the backup settings while the store is down, but adds no recipient', async () => {
+    const { world, site } = createdBeside([]);
+    await deploy(world, site);
+    world.fail(/store shop-/, 'the store is away');
+    site.redeclare({ backup: { ...sealing, days: 30 } });
+    expect(await deploy(world, site)).toEqual([expect.stringMatching(/former settings.*the store is away$/)]);
+    const recipients = [...sealing.recipients, await identityToRecipient(await generateIdentity())];
+    site.redeclare({ backup: { ...sealing, recipients } });
+    for (const attempt of ['first', 'second'])
+      await expect(deploy(world, site), attempt).rejects.toThrow('not be sealed');
+  });
+
   it('gives the store ten seconds, and goes on without its answer, as backups does', async () => {
     const { world, site, inUse } = createdBeside([older]);
     world.fail(/list the store/, 'the store is away');

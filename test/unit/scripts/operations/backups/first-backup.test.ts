@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { awaitFirstBackup } from '../../../../../scripts/operations/backups/first-backup.js';
 import { fakeLive } from '../../fake-cluster.js';
-import { ok, silentReport } from '../../fakes.js';
+import { failed, ok, silentReport } from '../../fakes.js';
 
 const backup = { label: 'F', type: 'full', timestamp: { start: 1, stop: 2 }, info: { size: 1, repository: {} } };
 const info = (made: readonly object[], lock: object = { held: false }) =>
@@ -47,4 +47,16 @@ it('warns at once of a backup that has failed', async () => {
     looks: 1,
     warnings: [expect.stringContaining('the first one has failed: the store is full')],
   });
+});
+
+it('names a store that hangs, and does not take it for one without backups', async () => {
+  const { opened } = fakeLive(3, () => undefined);
+  const exec: typeof opened.docker.exec = async (container, command, options) =>
+    command.includes('backups')
+      ? { ...failed('docker exec took longer than 20000 ms'), timedOut: true }
+      : opened.docker.exec(container, command, options);
+  const notes: string[] = [];
+  const report = { ...silentReport(), note: (line: string) => notes.push(line) };
+  await awaitFirstBackup({ ...opened, docker: { ...opened.docker, exec } }, report);
+  expect(notes).toEqual([expect.stringMatching(/has a backup is not known: .*the backup store has not answered/)]);
 });
