@@ -93,7 +93,7 @@ export function reportsLoss(error: string): boolean {
 /** Like lossText(), for servers that have the id `found`. */
 export function otherClusterText(cluster: Named, found: string, id: string): string {
   const next = cluster.ownStack
-    ? undoRefresh
+    ? `${undoRefresh}. If you mean these servers, as after a colleague has adopted them with another state, run ${commandName('adopt')}`
     : `If you mean these servers, as when the cluster was made again, run ${commandName('adopt')}`;
   return `the servers here belong to another cluster ${cluster.prefix} (id ${found}) than the Terraform state (id ${id}); ${checkPlace(cluster)}. ${next}`;
 }

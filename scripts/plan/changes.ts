@@ -63,8 +63,8 @@ export interface ClusterChanges {
   readonly backups: BackupChange | undefined;
   /** The reloadable and backup settings that the servers have are not known, so `reloads` and `backups` may lack some. */
   readonly sentUnknown: boolean;
-  /** protectData before and after the deploy. */
-  readonly protection: { readonly before: boolean; readonly after: boolean };
+  /** protectData before and after the deploy. With `isForgotten`, the state does not tell what it was. */
+  readonly protection: { readonly before: boolean; readonly after: boolean; readonly isForgotten?: true };
   /** Poolers and exporter that are removed or move to another port; one sentence each. */
   readonly cutOff: readonly string[];
   /** Who can reach the poolers or the exporter afterwards, and cannot now. */
@@ -121,6 +121,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   const reloads = from === undefined || to === undefined ? [] : postgresCauses(from.reloadable, to.reloadable);
   const backups = sentUnknown ? undefined : backupChange(from?.backup, to?.backup);
   const protect = plan.resources.get(hookAddress('protect'));
+  const hasVeto = plan.resources.get(hookAddress('veto'))?.before !== undefined;
   const companions = companionsOf(plan);
   const poolers = poolersSentence(companions);
   const exporter = exporterSentence(companions);
@@ -152,6 +153,8 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     protection: {
       before: field(protect?.before, 'protected') === 'yes',
       after: field(protect?.after, 'protected') === 'yes',
+      // Veto came with Protect, and outlasts a failed deploy
+      ...(protect?.before === undefined && hasVeto && { isForgotten: true as const }),
     },
     cutOff: cutOffBy(companions),
     opened: openedBy(companions),

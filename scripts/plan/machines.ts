@@ -66,13 +66,16 @@ export function machineWarnings(input: ReviewInput): Finding[] {
 
 /** Which machines of `voters` may fail after the deploy, and what then; undefined without `hosts`. */
 export function machinesSentence(
-  { machines = [] }: Pick<ReviewInput, 'machines'>,
+  { machines = [], situation }: Pick<ReviewInput, 'machines' | 'situation'>,
   voters: readonly number[],
 ): string | undefined {
   const active = machines.filter((machine) => isActive(machine) && voters.includes(machine.id));
   if (active.length === 0) return undefined;
   const may = toleratedFailures(active.length);
   const all = list(active.map(({ id, address }) => `${id} (${address})`));
+  const silent = silentMachines(situation).filter(({ id }) => voters.includes(id));
+  if (silent.length > 0)
+    return `${all}. No answer comes from ${list(silent.map(({ id }) => `machine ${id}`))} now. With ${may + 1} down, writes stop.`;
   if (may === 0) return `${all}. If any of them fails, writes stop until it is back.`;
   return (
     `${all}. Any ${count(may, 'machine')} may fail: another server takes over if the primary was there, and no acknowledged ` +

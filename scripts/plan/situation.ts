@@ -214,9 +214,15 @@ export function withReleases(changes: ClusterChanges, situation: Situation): Clu
   return { ...changes, nodes };
 }
 
-/** A failed deploy may have taken the Protect hook out of the state, while the volumes are still held. */
-export function withHolders(changes: ClusterChanges, held: readonly string[] = []): ClusterChanges {
-  return held.length === 0 ? changes : { ...changes, protection: { ...changes.protection, before: true } };
+/**
+ * A failed deploy may have taken the Protect hook out of the state, while the volumes are still held.
+ *
+ * @param held undefined if the engines were not asked. A change that nothing shows is then not claimed
+ */
+export function withHolders(changes: ClusterChanges, held: readonly string[] | undefined): ClusterChanges {
+  const { before, after, isForgotten = false } = changes.protection;
+  const wasProtected = held === undefined ? isForgotten && after : held.length > 0;
+  return { ...changes, protection: { before: before || wasProtected, after } };
 }
 
 /** Adds the servers that keep their containers and are restarted for a setting, which Terraform's plan does not show. */

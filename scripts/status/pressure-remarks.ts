@@ -35,7 +35,7 @@ export function archivingProblems(view: ClusterView): string[] {
     const remedy =
       view.backups === undefined
         ? `${logs} has the error of archive_command; correct it in postgresSettings`
-        : `the backup store rejects it: ${logs} has its answer`;
+        : `the backup store does not answer, or rejects it: ${logs} has the error`;
     return [`archiving fails, last ${age(failedAt)} ago: ${waiting}; ${remedy}`];
   });
 }

@@ -57,7 +57,11 @@ export function judge({ steps, defects, obstacles }: Findings): Pick<DrillResult
     return { outcome: 'failed', problems, verdict: 'Do not rely on this cluster before the problem is repaired.' };
   const passed = steps.filter(({ outcome }) => outcome === 'passed');
   if (obstacles.length > 0 || passed.length === 0)
-    return { outcome: 'incomplete', problems, verdict: 'It found no problem, but it could not check everything.' };
+    return {
+      outcome: 'incomplete',
+      problems,
+      verdict: 'No step has failed, but the drill could not check everything.',
+    };
   const faults = passed.filter(({ step }) => step !== 'restore').length;
   const claims = [
     ...(faults === 0

@@ -66,4 +66,15 @@ describe('the review of report replicas', () => {
     expect(made).toMatchObject({ cares: [], zones: { mayFail: ['a', 'b', 'c'] } });
     expect(made.machines).toMatch(/ and 3 \([\d.]+\)\. Any 1 machine may fail/);
   });
+
+  it('promises no spare machine while a voter does not answer', () => {
+    const machines = machinesAcross('abca');
+    const withSilent = (silent: number) => {
+      const seen = machines.map((one) => ({ ...one, ...(one.id === silent && { problem: 'no route to host' }) }));
+      const view = { ...viewWithReportReplica(4), machines: seen };
+      return reviewed(reporting, reporting, { machines, situation: { kind: 'live', view } }).machines;
+    };
+    expect(withSilent(2)).toMatch(/\)\. No answer comes from machine 2 now\. With 2 down, writes stop\.$/);
+    expect(withSilent(4)).toContain('Any 1 machine may fail');
+  });
 });

@@ -113,6 +113,13 @@ describe('a change that weakens the cluster', () => {
     expect(judged(planned({ backup }, {})).verdict).toMatch(/^turns backups off;/);
   });
 
+  it('is not claimed of a protection that the state has forgotten, unless the engines show it', () => {
+    const world = { ...deployed, protectData: true };
+    const changes = changesOf('pgraft', readPlan(planOf(world, world, { gone: ['terraform_data.protect'] })));
+    expect(judged(withHolders(changes, undefined)).verdict).not.toContain('protectData');
+    expect(judged(withHolders(changes, [])).verdict).toContain('turns protectData on');
+  });
+
   it('is seen by the holders where the state has forgotten the protection', () => {
     const changes = withHolders(planned({}, set({ work_mem: '8MB' })), ['pgraft-primary-data']);
     expect(judged(changes).cares).toEqual([expect.stringContaining('protectData goes from true to false')]);

@@ -118,4 +118,10 @@ describe('what builds up', () => {
     expect(problemsOf(view)).toEqual([expect.stringContaining(`pgraft-primary: ${problem}`)]);
     expect(remarksOf(view)).toEqual([]);
   });
+
+  it('does not claim that a store has answered, since archiving also fails when the store hangs', () => {
+    const failing = under({ archiving: { failedAt: since('03:03:06'), waitsSince: null, bytes: mebibyte } });
+    const backups = { made: [], gaps: [], schedule: 'never' } as unknown as ClusterView['backups'];
+    expect(problemsOf({ ...failing, backups })[0]).toContain('the backup store does not answer, or rejects it');
+  });
 });

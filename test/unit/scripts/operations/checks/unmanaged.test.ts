@@ -186,7 +186,7 @@ describe('findUnmanagedIn', () => {
   });
 
   it.each<[string, typeof world.records, string | undefined, RegExp]>([
-    ['another marker', { identity: { id: 'theirs' } }, 'ours', /belong to another cluster/],
+    ['another marker', { identity: { id: 'theirs' } }, 'ours', /belong to another cluster.*run npm run adopt/],
     ['no marker', {}, 'ours', /not the id of the Terraform state/],
     ['no majority', undefined, 'ours', /do not tell/],
     ['a standalone declaration', { declaration: { cluster: {} } }, undefined, /is standalone/],

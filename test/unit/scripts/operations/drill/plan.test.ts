@@ -68,6 +68,7 @@ describe('the verdict', () => {
   it('is incomplete if no step was taken, or one could not begin', () => {
     expect(judge({ ...none, steps: [skipped('restore', 'backups are off')] }).outcome).toBe('incomplete');
     expect(judge({ ...none, steps: [kill], obstacles: ['no room'] }).outcome).toBe('incomplete');
+    expect(judge({ ...none, steps: [kill], obstacles: ['no room'] }).verdict).not.toContain('no problem');
   });
 
   it('is failed for a row that only one standby lacks', () => {
