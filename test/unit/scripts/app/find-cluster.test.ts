@@ -88,6 +88,13 @@ describe('a standalone cluster in the directory of the app', () => {
     expect(process.env['PGRAFT_PREFIX']).toBe('shop');
   });
 
+  it('is not removed unless it is named', async () => {
+    const { expectStandalone } = await load();
+    expect(() => {
+      expectStandalone('destroy');
+    }).toThrow(/^nothing was changed: destroy is for standalone clusters.*PGRAFT_PREFIX$/);
+  });
+
   it('does not stand in for an app that has no cluster, or fails', async () => {
     world.clusters = [];
     await expect(find()).rejects.toThrow(/has no PgraftCluster.*PGRAFT_PREFIX/);
