@@ -1,4 +1,4 @@
-/** Explains file errors that come from the machine rather than from a bug: permissions, a read-only or full disk. */
+/** Explains file errors that come from the machine rather than from a bug: permissions, a read-only or full disk, an encoding. */
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
@@ -21,6 +21,9 @@ export function fileProblem(error) {
     case 'ENOSPC':
     case 'EDQUOT':
       return `${path}: no room is left there; make some, then run this again`;
+    // of text-file.mjs
+    case 'EILSEQ':
+      return error.message;
     default:
       return undefined;
   }

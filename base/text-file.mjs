@@ -1,15 +1,18 @@
-/** Reads text files that may have a byte order mark, UTF-16 encoding or Windows line endings. */
+/** Reads text files. They must be in UTF-8, and may have a byte order mark or Windows line endings. */
 import { readFileSync } from 'node:fs';
 import { TextDecoder } from 'node:util';
 
+/** @typedef {(cause: string) => Error} Refusal makes the error for a file that is not in UTF-8 */
+
 /**
  * @param {string} path
+ * @param {Refusal} [refusal]
  * @returns {string | undefined} undefined where there is no file
  * @throws if the file is unreadable, which must not be mistaken for missing
  */
-export function readTextFile(path) {
+export function readTextFile(path, refusal = notUtf8(path)) {
   try {
-    return decodeText(readFileSync(path));
+    return decodeText(readFileSync(path), refusal);
   } catch (error) {
     const code = error instanceof Error && 'code' in error ? error.code : undefined;
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
@@ -17,20 +20,30 @@ export function readTextFile(path) {
   }
 }
 
-/** Drops the byte order mark and converts CRLF to LF. @param {Buffer} bytes */
-export function decodeText(bytes) {
-  const encoding = encodingOf(bytes);
-  return new TextDecoder(encoding).decode(bytes).replaceAll('\r\n', '\n');
+/**
+ * Drops the byte order mark and converts CRLF to LF. The cause of a refusal quotes nothing, because the file may have
+ * passwords.
+ *
+ * @param {Buffer} bytes @param {Refusal} refusal
+ */
+export function decodeText(bytes, refusal) {
+  // English text in UTF-16 is also valid UTF-8, with a zero after each letter
+  if (bytes.includes(0)) throw refusal(`line ${lineWith('\0', bytes)} has a zero byte, as text in UTF-16 does`);
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes).replaceAll('\r\n', '\n');
+  } catch {
+    throw refusal(`line ${lineWith('\uFFFD', bytes)} has a character in another encoding`);
+  }
 }
 
-/**
- * Detect the encoding by the byte order mark. Without one, a zero byte beside the first letter means UTF-16.
- *
- * @param {Buffer} bytes
- */
-export function encodingOf(bytes) {
-  const [first, second] = bytes;
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== undefined && second !== 0)) return 'utf-16be';
-  return 'utf-8';
+/** The usual refusal, which fileProblem() recognizes. @param {string} path @returns {Refusal} */
+export function notUtf8(path) {
+  return (cause) =>
+    Object.assign(new Error(`${path} is not in UTF-8: ${cause}; save it as UTF-8`), { code: 'EILSEQ', path });
+}
+
+/** @param {string} character @param {Buffer} bytes */
+function lineWith(character, bytes) {
+  const lines = bytes.toString().split('\n');
+  return lines.findIndex((line) => line.includes(character)) + 1;
 }

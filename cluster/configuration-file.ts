@@ -1,5 +1,5 @@
 /** Parses the context of cdktf.json, with error messages that name the line and the fix. Pure. */
-import { decodeText, encodingOf } from '../base/text-file.mjs';
+import { decodeText } from '../base/text-file.mjs';
 
 export interface Configuration {
   /** The command that cdktf runs. */
@@ -12,13 +12,16 @@ export interface Configuration {
 /** @param names the names of all settings, to detect one that is misplaced outside "context" */
 export function readConfiguration(bytes: Buffer, names: readonly string[]): Configuration {
   const mistake = (...mistakes: string[]) => ({ context: {}, mistakes });
-  // cdktf reads the file, too, and knows UTF-8 only
-  if (encodingOf(bytes) !== 'utf-8')
-    return mistake('line 1: saved as UTF-16, which cdktf cannot read; save it as UTF-8');
+  let text: string;
+  try {
+    text = decodeText(bytes, (cause) => new Error(`${cause}; save it as UTF-8`));
+  } catch (error) {
+    return mistake((error as Error).message);
+  }
+  // cdktf reads the file, too
   if (bytes[0] === 0xef) {
     return mistake('line 1: begins with a byte order mark, which cdktf cannot read; save it as UTF-8 without one');
   }
-  const text = decodeText(bytes);
   let content: unknown;
   try {
     content = JSON.parse(text);

@@ -1,10 +1,9 @@
 /** Finds the engine that the docker CLI uses, so that Terraform's provider, which follows DOCKER_HOST, uses it too. */
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { defaultHost } from '../base/provider-engine.mjs';
-import { readTextFile } from '../base/text-file.mjs';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -104,7 +103,8 @@ function isRemote(host: string): boolean {
 
 function read(path: string): unknown {
   try {
-    return JSON.parse(readTextFile(path) ?? '{}');
+    // docker passes over a byte that is not UTF-8, so a refusal here would choose another engine than docker does
+    return JSON.parse(new TextDecoder().decode(readFileSync(path)));
   } catch {
     return undefined;
   }

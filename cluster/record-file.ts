@@ -10,7 +10,7 @@ export function rewriteFix(text: string): string {
 
 /** @returns undefined if there is no such file @throws SettingsError when it is damaged */
 export function parsed<T>(path: string, form: z.ZodType<T>, fix: string): T | undefined {
-  const text = readTextFile(path);
+  const text = readTextFile(path, (cause) => new SettingsError([`${path} is damaged (${cause}); ${fix}`]));
   if (text === undefined) return undefined;
   try {
     return form.parse(JSON.parse(text));

@@ -18,6 +18,7 @@ export function settingsPage(): string {
       "the cluster's saved settings.json;",
       'environment variables, such as `PGRAFT_MAX_COPY_RATE` for `maxCopyRate`.',
     ]),
+    'The files must be in UTF-8. They may have Windows line ends, and .env may have a byte order mark.',
     'Put the settings that should last into cdktf.json. If a setting is only in a variable, a deploy from a shell that lacks the variable undoes the setting. `protectData: false` in settings.json counts only if no other source has that setting.',
     '## Lists and durations',
     'To write a list in a variable, use a JSON array, or put commas or spaces between the items. In `PGRAFT_DROP_DATABASES`, only commas separate the items, because the name of a database may have spaces. Write an empty list as `[]`.',

@@ -1,9 +1,8 @@
 /** Adds to the two files that a project may have before `init`, and keeps all that they have. */
-import { isUtf8 } from 'node:buffer';
 import { lstatSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { encodingOf } from '../../base/text-file.mjs';
+import { decodeText, notUtf8 } from '../../base/text-file.mjs';
 import { messageOf, UserError } from '../lib/errors.js';
 import { programDirectory } from '../lib/paths.js';
 import { keyFile } from './age-key.js';
@@ -33,8 +32,8 @@ export function gitignoreChange(directory: string): Change {
   if (found === undefined) return { path, action: 'create', text: `${ignored.join('\n')}\n` };
   if (!found.isFile())
     return { path, action: 'refuse', cause: 'is a link or a folder, which Git does not read; make it a file' };
-  const text = exactText(directory, path);
-  const lines = text.replace(/^\uFEFF/, '').split(/ *\r?\n/);
+  const { text, plain } = readExactly(directory, path);
+  const lines = plain.split(/ *\n/);
   // a line with "!" may undo any line before it
   const inForce = lines.slice(lines.findLastIndex((line) => line.startsWith('!')) + 1);
   const added = ignored.filter((line) => !inForce.includes(line));
@@ -49,10 +48,10 @@ export function readPackageFile(directory: string): PackageFile {
     throw new UserError(
       'this directory has no package.json; run init in the directory in which you have installed pgraft-cluster',
     );
-  const text = exactText(directory, 'package.json');
+  const { text, plain } = readExactly(directory, 'package.json');
   let content: unknown;
   try {
-    content = JSON.parse(text.replace(/^\uFEFF/, ''));
+    content = JSON.parse(plain);
   } catch (error) {
     throw new UserError(`package.json is not JSON (${messageOf(error)}); correct it`);
   }
@@ -80,11 +79,10 @@ export function packageChange({ text, content, versions: listed }: PackageFile, 
   return { path, action: 'extend', text: before + json + after, added };
 }
 
-/** With its byte order mark and its line ends. */
-function exactText(directory: string, path: string): string {
+/** `text` keeps the file's byte order mark and line ends, and `plain` has neither. */
+function readExactly(directory: string, path: string): { text: string; plain: string } {
   const bytes = readFileSync(join(directory, path));
-  if (encodingOf(bytes) === 'utf-8' && isUtf8(bytes)) return bytes.toString();
-  throw new UserError(`${path} is not in UTF-8, so init cannot add to it; save it as UTF-8`);
+  return { plain: decodeText(bytes, notUtf8(path)), text: bytes.toString() };
 }
 
 function lineEndOf(text: string): string {

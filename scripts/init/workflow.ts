@@ -1,7 +1,7 @@
 /** The workflows of examples/deploy-from-ci, for an app that has production and no staging. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { decodeText } from '../../base/text-file.mjs';
+import { decodeText, notUtf8 } from '../../base/text-file.mjs';
 import { programDirectory } from '../lib/paths.js';
 import type { Service } from './values.js';
 
@@ -39,6 +39,6 @@ export function workflowOf(service: Service): string {
       if (text.search(found) === -1) throw new Error(`${example} no longer has ${String(found)}`);
       return text.replace(found, replacement);
     },
-    decodeText(readFileSync(example)),
+    decodeText(readFileSync(example), notUtf8(example)),
   );
 }

@@ -38,8 +38,9 @@ function keysInFile(path: string): PrivateKey[] {
 
 function readKeyFile(path: string, origin: string): string | undefined {
   try {
-    return readTextFile(path);
+    return readTextFile(path, (cause) => new UserError(`${origin}: ${cause}; save the file as UTF-8`));
   } catch (error) {
+    if (error instanceof UserError) throw error;
     const { code = 'error' } = error as NodeJS.ErrnoException;
     throw new UserError(`${origin}: it cannot be read (${code}); name a file that this user may read`);
   }

@@ -103,14 +103,17 @@ export function readArchives(prefix: string): readonly Archive[] {
 
 /** For any file in the form of backups.json. @throws UserError when it is damaged */
 export function readArchiveFile(path: string): readonly Archive[] {
-  const written = readTextFile(path);
+  const fix =
+    'put your copy of it there, or move the damaged file away, so that the archives and their keys are read from the servers';
+  const written = readTextFile(
+    path,
+    (cause) => new UserError(`${path} is damaged, or not in UTF-8 (${cause}); save it as UTF-8, ${fix}`),
+  );
   if (written === undefined) return [];
   try {
     return archiveList.parse(JSON.parse(written));
   } catch {
-    throw new UserError(
-      `${path} is damaged, and the backups cannot be read without it; put your copy of it there, or move the damaged file away, so that the archives and their keys are read from the servers`,
-    );
+    throw new UserError(`${path} is damaged, and the backups cannot be read without it; ${fix}`);
   }
 }
 
@@ -300,7 +303,10 @@ function keptCertificate(path: string, endpoint: string, current: Archive | unde
 }
 
 function readCertificate(path: string): string {
-  const text = readTextFile(resolve(projectDirectory, path));
+  const text = readTextFile(
+    resolve(projectDirectory, path),
+    (cause) => new UserError(`backup.s3.certificate = "${path}": ${cause}; save it as PEM, in UTF-8`),
+  );
   const fix = 'write the path of a PEM file with the CA certificate';
   if (text === undefined) throw new UserError(`backup.s3.certificate = "${path}": there is no such file; ${fix}`);
   if (text.includes('-----BEGIN CERTIFICATE-----')) return Buffer.from(text).toString('base64');

@@ -109,16 +109,17 @@ export function changedPassword(prefix: string): string {
  * @throws UserError when the file cannot be read or is not what was written
  */
 export function readSecrets(path: string): Secrets | undefined {
-  const text = readTextFile(path);
+  const damaged = (cause: string) =>
+    new UserError(
+      `${path} is damaged (${cause}); move it away and run the command again: the secrets are then read from a running server`,
+    );
+  const text = readTextFile(path, damaged);
   if (text === undefined) return undefined;
   try {
     return schema.parse(JSON.parse(text));
   } catch (error) {
     // neither zod's nor JSON's message is shown: both can quote the contents
-    const cause = error instanceof z.ZodError ? 'fields are missing or malformed' : 'it is not readable JSON';
-    throw new UserError(
-      `${path} is damaged (${cause}); move it away and run the command again: the secrets are then read from a running server`,
-    );
+    throw damaged(error instanceof z.ZodError ? 'fields are missing or malformed' : 'it is not readable JSON');
   }
 }
 

@@ -86,7 +86,8 @@ const stateFile = 'tls.json';
 /** Undefined when there is no such file. @throws UserError when it is not what was written */
 export function readTls(prefix: string): TlsState | undefined {
   const path = tlsPath(prefix);
-  const text = readTextFile(path);
+  const fix = 'move it away and run the command again: it is then read from the servers';
+  const text = readTextFile(path, (cause) => new UserError(`${path} is damaged (${cause}); ${fix}`));
   if (text === undefined) return undefined;
   try {
     const stored: unknown = JSON.parse(text);
@@ -94,7 +95,7 @@ export function readTls(prefix: string): TlsState | undefined {
     return schema.parse(stored);
   } catch {
     // neither zod's nor JSON's message is shown: both can quote a key
-    throw new UserError(`${path} is damaged; move it away and run the command again: it is then read from the servers`);
+    throw new UserError(`${path} is damaged; ${fix}`);
   }
 }
 

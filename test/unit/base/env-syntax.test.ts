@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { parseEnvText } from '../../../base/env-syntax.mjs';
-import { decodeText } from '../../../base/text-file.mjs';
 
 const settings = '{"work_mem": "64MB"}';
 
@@ -39,21 +38,5 @@ describe('an .env file', () => {
     [`A="{"work_mem": 1}"`, 'line 1, A: more text follows the closing "'],
   ])('loses no line in silence: %j', (text, mistake) => {
     expect(parseEnvText(text).mistakes).toEqual([expect.stringContaining(mistake)]);
-  });
-});
-
-describe('a text file', () => {
-  const text = 'PGRAFT_PREFIX=exc\nä=1\n';
-  const utf16 = Buffer.from(text, 'utf16le');
-
-  it.each([
-    ['plain', Buffer.from(text)],
-    ['with a byte order mark', Buffer.from(`\uFEFF${text}`)],
-    ['with the line ends of Windows', Buffer.from(text.replaceAll('\n', '\r\n'))],
-    ['in UTF-16', utf16],
-    ['in UTF-16 with a byte order mark', Buffer.from(`\uFEFF${text}`, 'utf16le')],
-    ['in UTF-16 of the other order', Buffer.from(`\uFEFF${text}`, 'utf16le').swap16()],
-  ])('is read %s', (_, bytes) => {
-    expect(decodeText(bytes)).toBe(text);
   });
 });

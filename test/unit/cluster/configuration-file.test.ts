@@ -24,7 +24,11 @@ describe('cdktf.json', () => {
     ['{"context": []}', '"context": not an object; write {"nodes": 3}'],
     ['[]', 'line 1: not an object; write {"context": {"nodes": 3}}'],
     ['\uFEFF{}', 'line 1: begins with a byte order mark, which cdktf cannot read; save it as UTF-8 without one'],
-    [Buffer.from('{}', 'utf16le'), 'line 1: saved as UTF-16, which cdktf cannot read; save it as UTF-8'],
+    [Buffer.from('{}', 'utf16le'), 'line 1 has a zero byte, as text in UTF-16 does; save it as UTF-8'],
+    [
+      Buffer.from('{\n"context": {"prefix": "é"}}', 'latin1'),
+      'line 2 has a character in another encoding; save it as UTF-8',
+    ],
   ])('names line and cause: %j', (text, mistake) => {
     expect(read(text)).toMatchObject({ context: {}, mistakes: [mistake] });
   });

@@ -326,13 +326,12 @@ describe('settings of a project', () => {
 
   it('are read as people write them', () => {
     writeFileSync(join(root, 'cdktf.json'), '{"context": {"nodes": "5", "bindAddress": "0:0:0:0:0:0:0:1"}}');
-    writeFileSync(
-      join(root, '.env'),
-      Buffer.from('\uFEFFpgraft_prefix: exc\r\nPGRAFT_PROTECT_DATA=True\r\n', 'utf16le'),
-    );
+    writeFileSync(join(root, '.env'), '\uFEFFpgraft_prefix: exc\r\nPGRAFT_PROTECT_DATA=True\r\n');
     expect(loadSettings(root, {})).toMatchObject({ nodes: 5, bindAddress: '::1', prefix: 'exc', protectData: true });
     writeFileSync(join(root, '.env'), 'PGRAFT_PREFIX exc\n');
     expect(() => loadSettings(root, {})).toThrow('.env, line 1, PGRAFT_PREFIX: no NAME=value');
+    writeFileSync(join(root, '.env'), 'PGRAFT_PREFIX=exc\n', 'utf16le');
+    expect(() => loadSettings(root, {})).toThrow('.env is not in UTF-8: line 1');
   });
 
   it('are those that the cluster was made with', () => {

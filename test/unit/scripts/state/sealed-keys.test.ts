@@ -73,12 +73,16 @@ describe('the private key', () => {
   it.each([
     ['as age-keygen writes it', file],
     ['by Notepad', `\ufeff${file.replaceAll('\n', '\r\n')}`],
-    ['by PowerShell', Buffer.from(`\ufeff${file}`, 'utf16le')],
     ['with its lines joined', file.replaceAll('\n', ' ')],
     ['in quotes and small letters', ` "${key.toLowerCase()}"`],
   ])('is read from a file saved %s', (_, content) => {
     vi.stubEnv('PGRAFT_AGE_KEY_FILE', saved(content));
     expect(keys()).toEqual([key]);
+  });
+
+  it('is refused with the cause in the UTF-16 of Windows PowerShell', () => {
+    vi.stubEnv('PGRAFT_AGE_KEY_FILE', saved(Buffer.from(`\ufeff${file}`, 'utf16le')));
+    expect(keys).toThrow(/^PGRAFT_AGE_KEY_FILE.*as text in UTF-16 does; save the file as UTF-8$/);
   });
 
   it('may be several, in both variables, which are no settings', () => {
