@@ -208,7 +208,6 @@ export default tseslint.config(
       'scripts/lib/interruption.ts',
       'scripts/lib/processes.mjs',
       'scripts/commands/maintain.ts',
-      'scripts/commands/stacks.ts',
       'scripts/operations/machines/lock.ts',
       'scripts/operations/sites/reach-source.ts',
     ],

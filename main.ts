@@ -1,6 +1,6 @@
 /**
  * What `cdktf` runs: it declares the standalone stack from the settings. Under a plain `cdktf deploy` or `destroy`,
- * beginDeploy() first takes the lock, asks Docker, and removes what a killed deploy has left.
+ * beginDeploy() first takes the lock, asks Docker, and repairs the state after a killed deploy.
  */
 import { join } from 'node:path';
 import { App } from 'cdktf';
@@ -11,7 +11,7 @@ import { foreignState, stackId } from './cluster/state-path.js';
 import { UserError } from './scripts/lib/errors.js';
 import { projectDirectory } from './scripts/lib/paths.js';
 import { offerProvider } from './scripts/lib/terraform-provider.js';
-import { beginDeploy } from './scripts/operations/deploy/begin-deploy.js';
+import { beginDeploy } from './scripts/app/standalone/begin-deploy.js';
 
 try {
   const elsewhere = foreignState(process.env);

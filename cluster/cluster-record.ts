@@ -38,7 +38,7 @@ const schema = z.strictObject({
   firstDeploy: firstDeploy.optional(),
   /** A deploy by npm start has begun and not succeeded, so unmanaged objects are its leftovers. */
   unfinished: z.literal(true).optional(),
-  /** The ids of the containers that were unmanaged when the last deploy began. That deploy created any others. */
+  /** Releases up to 0.4.0 have written this list of containers. Nothing uses it. */
   unmanaged: z.array(z.string()).readonly().optional(),
   /** The ids of the latest deploys of a standalone cluster from here, and its state's revision at the last of them. */
   lastDeploy: z.strictObject({ ids: z.array(z.string()), lineage: z.string(), serial: z.int() }).optional(),

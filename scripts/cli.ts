@@ -15,8 +15,8 @@ interface Subcommand {
   readonly run: () => Promise<number>;
 }
 
-/** `stacks` and `demote` are for our own use, and the launcher refuses them. */
-const subcommands: Readonly<Record<keyof typeof commands | 'stacks' | 'demote', () => Promise<Subcommand>>> = {
+/** `demote` is for our own use, and the launcher refuses it. */
+const subcommands: Readonly<Record<keyof typeof commands | 'demote', () => Promise<Subcommand>>> = {
   start: async () => import('./commands/start.js'),
   status: async () => import('./commands/status.js'),
   url: async () => import('./commands/url.js'),
@@ -44,11 +44,10 @@ const subcommands: Readonly<Record<keyof typeof commands | 'stacks' | 'demote', 
   adopt: async () => import('./commands/adopt.js'),
   destroy: async () => import('./commands/destroy.js'),
   demote: async () => import('./commands/demote.js'),
-  stacks: async () => import('./commands/stacks.js'),
 };
 
 /** `init` writes the user's app, and `plan`, `deploy` and `adopt` are about a whole stack of it. */
-const findingNoCluster = ['init', 'plan', 'deploy', 'adopt', 'stacks'];
+const findingNoCluster = ['init', 'plan', 'deploy', 'adopt'];
 const onlyStandalone = ['destroy', '--destroy', '--init'];
 
 /** In the directory of an app, a command acts on that app's cluster, unless PGRAFT_PREFIX names another one. */
@@ -73,7 +72,7 @@ if (name === '' || name.startsWith('-')) {
     });
   }
 } else {
-  if (name !== 'stacks' && name !== 'demote') expectCommand(name);
+  if (name !== 'demote') expectCommand(name);
   const { command, run } = await subcommands[name]();
   const findAndRun = async () => {
     await findClusterFor(name);

@@ -1,15 +1,10 @@
 /** Applies the saved plan of a user's stack, with all of Terraform's output or with only what matters on a terminal. */
-import { randomUUID } from 'node:crypto';
-import { accessSync, constants, statfsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { InterruptedError, orUndefined, UserError } from '../lib/errors.js';
-import { withFollowedFile } from '../lib/followed-file.js';
-import { hookErrorsVariable, takeHookErrors } from '../lib/hook-errors.mjs';
-import { runToCompletion } from '../lib/interruption.js';
+import { InterruptedError, UserError } from '../lib/errors.js';
 import { hasColours, openProgress } from '../lib/progress.js';
 import { terminalLines } from '../lib/terminal-text.js';
 import type { DeployLog } from './deploy-log.js';
+import { followTerraform } from './follow-terraform.js';
 import type { AppPlan } from './plan-app.js';
 import { beginsErrors, hookErrorFilter, shownOfApply, withoutCauses } from './quiet-lines.js';
 
@@ -28,8 +23,7 @@ interface Display {
 }
 
 /**
- * Terraform refuses the plan if the state has changed since. It gets no input and no terminal, so it asks no question
- * that could be hidden. It writes to a file, because Ctrl-C also ends the reader of a pipe, as in `deploy | tee log`.
+ * Terraform refuses the plan if the state has changed since.
  *
  * @param log takes the routine lines. Without it, all of Terraform's output is shown.
  * @throws UserError when Terraform fails; InterruptedError
@@ -48,26 +42,18 @@ export async function applyPlan(plan: SavedPlan, log?: DeployLog): Promise<void>
   throw new UserError([...causes, failure].join('\n'));
 }
 
-async function apply({ terraform, stack, env, file }: SavedPlan, display: Display) {
-  // the plan's directory is private, and is removed afterwards
-  const directory = dirname(file);
-  // Terraform buries the errors of hooks in its own errors, or suppresses them beside a sensitive value
-  const errors = join(directory, 'hook-errors');
-  const args = ['apply', '-input=false', ...(display.hasColours ? [] : ['-no-color']), file];
-  const command = { program: terraform, args, cwd: stack.directory, env: { ...env, [hookErrorsVariable]: errors } };
+async function apply(plan: SavedPlan, display: Display) {
+  const args = ['apply', '-input=false', ...(display.hasColours ? [] : ['-no-color']), plan.file];
   const seen = { hasError: false };
-  const show = (lines: readonly string[]) => {
+  const onLines = (lines: readonly string[]) => {
     seen.hasError ||= lines.map(stripVTControlCharacters).some(beginsErrors);
     display.show(lines);
   };
-  let failure: string[] | undefined;
+  let failure: readonly string[] | undefined;
   try {
-    const ended = await withFollowedFile(outputPath(directory), show, async (output) =>
-      runToCompletion({ ...command, terraform, output }, display.notify),
-    );
-    const causes = takeHookErrors(errors);
-    if (ended.status !== 0 && ended.interruptedBy === undefined) failure = causes;
-    return { ...ended, ...seen, causes };
+    const ended = await followTerraform(args, plan, { onLines, notify: display.notify });
+    if (ended.status !== 0 && ended.interruptedBy === undefined) failure = ended.causes;
+    return { ...ended, ...seen };
   } finally {
     display.end(failure);
   }
@@ -119,19 +105,4 @@ function quietly({ own }: SavedPlan, log: DeployLog): Display {
       others.forEach(progress.print);
     },
   };
-}
-
-// eslint-disable-next-line image/words -- it is a path of the operator's computer, and not of an image
-const sharedMemory = '/dev/shm';
-/** Bytes. A container may have very little shared memory. */
-const roomForOutput = 32 * 1024 ** 2;
-
-/** In memory if possible, so that a full disk does not swallow the error which says that the state was not saved. */
-function outputPath(fallback: string): string {
-  const room = orUndefined(() => {
-    accessSync(sharedMemory, constants.W_OK);
-    const { bavail, bsize } = statfsSync(sharedMemory);
-    return bavail * bsize;
-  });
-  return join((room ?? 0) >= roomForOutput ? sharedMemory : fallback, `pgraft-output-${randomUUID()}`);
 }

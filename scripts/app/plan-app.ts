@@ -1,7 +1,4 @@
 /** Makes a saved plan of one stack of the user's own app, and reviews it. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { providerVariables } from '../../base/provider-engine.mjs';
 import { isLost, machinesOf } from '../../cluster/hosts.js';
 import type { DeclaredCluster } from '../../cluster/inventory.js';
@@ -11,16 +8,15 @@ import { localTransport } from '../access/transport.js';
 import { cut } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { $ } from '../lib/shell.js';
-import { changesOnly, withDockerStandIn } from '../lib/terraform-plan.js';
 import { findTerraform, refreshesWhatItForgets } from '../lib/terraform.js';
 import { reviewsOf } from '../operations/checks/plan-review.js';
 import { clusterResourcesIn, clustersIn, otherChangesIn, type ClusterResources } from '../plan/clusters.js';
 import type { Review } from '../plan/review.js';
 import { choose } from './choose.js';
 import { namedPrefix } from './find-cluster.js';
-import { resumeStack, type Resumption } from './resume-stack.js';
+import { planAndResume, type ResumedPlan, type Resumption } from './resume-stack.js';
 import { synthesizeApp, type Stack } from './run-app.js';
-import { runTerraform } from './run-terraform.js';
+import { initialize, withPlanFile, type Planning } from './saved-plan.js';
 
 const engineLimit = 10_000;
 
@@ -75,65 +71,57 @@ export async function openApp(): Promise<App> {
 /** As withStackPlan(), for the one stack that the user means. */
 export async function withAppPlan<T>(options: AppPlanOptions, work: (plan: AppPlan) => Promise<T> | T): Promise<T> {
   const app = await openApp();
-  const stack = options.stack === undefined ? await chooseStack(app) : findStack(app, options.stack);
-  return withStackPlan(app, stack, options, work);
+  return withStackPlan(app, await chooseStack(app, options.stack), options, work);
 }
 
-/** The saved plan has the whole state, so it exists only while `work` runs. @throws UserError when no plan can be made */
+/** The saved plan exists only while `work` runs. @throws UserError when no plan can be made */
 export async function withStackPlan<T>(
-  { terraform, env }: App,
+  app: App,
   stack: Stack,
   options: AppPlanOptions,
   work: (plan: AppPlan) => Promise<T> | T,
 ): Promise<T> {
+  const planning = await planningOf(app, stack, options);
+  await initialize(planning);
+  return withPlanFile(async (file) => {
+    const plan = await planAndResume(planning, file, options.purpose === 'adopt' ? 'adopt' : 'deploy');
+    return work(await reviewAppPlan(plan));
+  });
+}
+
+/** Synthesizes the app, and says how the one stack that the user means is planned for a deploy. */
+export async function prepareApp(stack: string | undefined): Promise<Planning> {
+  const app = await openApp();
+  return planningOf(app, await chooseStack(app, stack), { stack, purpose: 'deploy' });
+}
+
+async function planningOf({ terraform, env }: App, stack: Stack, options: AppPlanOptions): Promise<Planning> {
   const { purpose } = options;
   for (const warning of stack.warnings) console.error(`warning: ${warning}`);
-  const stateOnly = purpose === 'state-only';
-  const writes = purpose === 'deploy' || purpose === 'adopt';
-  const unreachable = stateOnly ? undefined : await firstUnreachable(stack.clusters);
-  const lacksDocker = stateOnly || unreachable !== undefined;
-  const isBlind = refreshesWhatItForgets(terraform) && stack.clusters.some(hasLostMachine);
-  const run = async (args: readonly string[], more = {}) =>
-    runTerraform(args, {
-      terraform,
-      stack,
-      env: { ...env, ...more },
-      locks: writes && args[0] === 'plan',
-    });
-  const flags = ['-input=false', '-no-color', ...(writes ? [] : ['-lock=false'])];
-  const directory = mkdtempSync(join(tmpdir(), 'pgraft-plan-'));
-  try {
-    const file = join(directory, 'tfplan');
-    const planning = ['plan', ...flags, `-out=${file}`, ...(lacksDocker || isBlind ? ['-refresh=false'] : [])];
-    await run(['init', ...flags]);
-    const makePlan = async () => ({
-      text: await (lacksDocker ? withDockerStandIn(async (more) => run(planning, more)) : run(planning)),
-      json: await run(['show', '-json', '-no-color', file]),
-    });
-    const first = await makePlan();
-    if (options.stack === undefined) expectCluster(first.json, stack);
-    const resumed =
-      writes && !lacksDocker
-        ? await resumeStack(first.json, purpose, { terraform, stack, env }, directory)
-        : { isRepaired: false, unproven: [] };
-    const { text, json } = resumed.isRepaired ? await makePlan() : first;
-    const unrefreshed = unreachable ?? (isBlind ? 'OpenTofu would ask the lost machine' : undefined);
-    const { reviews, secrets } = await reviewsOf(json, { stateOnly, unrefreshed });
-    const others = otherChangesIn(json);
-    const planned = {
-      file,
-      json,
-      text: changesOnly(text),
-      reviews,
-      secrets,
-      others,
-      own: clusterResourcesIn(json),
-      unreachable,
-    };
-    return await work({ stack, terraform, env, ...planned, ...resumed });
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+  const unreachable = purpose === 'state-only' ? undefined : await firstUnreachable(stack.clusters);
+  const expect = (json: string) => {
+    expectCluster(json, stack);
+  };
+  return {
+    terraform,
+    stack,
+    env,
+    writes: purpose === 'deploy' || purpose === 'adopt',
+    lacksDocker: purpose === 'state-only' || unreachable !== undefined,
+    unreachable,
+    isBlind: refreshesWhatItForgets(terraform) && stack.clusters.some(hasLostMachine),
+    expectCluster: options.stack === undefined ? expect : undefined,
+  };
+}
+
+/** Reviews each cluster of the plan. */
+export async function reviewAppPlan(plan: ResumedPlan): Promise<AppPlan> {
+  const { lacksDocker = false, isBlind = false, unreachable } = plan;
+  const json = await plan.json();
+  const stateOnly = lacksDocker && unreachable === undefined;
+  const unrefreshed = unreachable ?? (isBlind ? 'OpenTofu would ask the lost machine' : undefined);
+  const { reviews, secrets } = await reviewsOf(json, { stateOnly, unrefreshed });
+  return { ...plan, json, reviews, secrets, others: otherChangesIn(json), own: clusterResourcesIn(json), unreachable };
 }
 
 /** @param wanted the value of --stack @throws UserError when there is none of that name */
@@ -150,8 +138,9 @@ export function declaringStacks({ stacks }: App): Stack[] {
   return stacks.filter(({ clusters }) => clusters.some((one) => (prefix ?? one.prefix) === one.prefix));
 }
 
-/** @throws UserError unless PGRAFT_PREFIX, the app or the user leaves one stack */
-async function chooseStack(app: App): Promise<Stack> {
+/** @param wanted the value of --stack @throws UserError unless that, PGRAFT_PREFIX, the app or the user leaves one stack */
+async function chooseStack(app: App, wanted: string | undefined): Promise<Stack> {
+  if (wanted !== undefined) return findStack(app, wanted);
   const [first, ...others] = declaringStacks(app);
   // the state may still have a cluster that the code has lost
   const among = first === undefined ? app.stacks : ([first, ...others] as const);

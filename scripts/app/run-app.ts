@@ -37,6 +37,8 @@ export interface Stack {
   readonly clusters: readonly DeclaredCluster[];
   /** Those that cdktf would print. */
   readonly warnings: readonly string[];
+  /** In the built-in app, the prefix of its one cluster. @default - the stack is a user's own */
+  readonly standalone?: string;
 }
 
 /** Leaves the app's output directory alone, in which a deploy may be running. @throws UserError when the app fails */

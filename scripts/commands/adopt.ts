@@ -9,7 +9,7 @@ import { onlyForOwnApp } from '../lib/own-stack.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { enter } from '../operations/entry/enter.js';
-import { adopt } from '../operations/adoption/adopt.js';
+import { adopt } from '../app/standalone/adopt.js';
 import { adoptFirstDeploy } from '../operations/deploy/adopt-first-deploy.js';
 import { hasStandaloneServers } from '../operations/checks/stack-kind.js';
 import { reviewText } from '../plan/markdown.js';

@@ -2,12 +2,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
-import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { openDocker } from '../access/docker.js';
 import { applyPlan } from '../app/apply-plan.js';
-import { logOnTerminal } from '../app/deploy-log.js';
+import { logOnTerminal, type DeployLog } from '../app/deploy-log.js';
+import { deploy } from '../app/deploy.js';
 import { isAboutApp } from '../app/find-cluster.js';
-import { withAppPlan, type AppPlan } from '../app/plan-app.js';
+import { prepareApp, reviewAppPlan, type AppPlan } from '../app/plan-app.js';
 import { withoutClusterResources } from '../app/quiet-lines.js';
 import { openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
@@ -17,9 +17,7 @@ import { openReport } from '../lib/report.js';
 import { quote } from '../lib/shell.js';
 import { terminalLines } from '../lib/terminal-text.js';
 import { knownSecrets } from '../state/secrets.js';
-import { planReview } from '../operations/checks/plan-review.js';
-import { startCluster } from '../operations/deploy/start.js';
-import { handOverLogins } from '../operations/deploy/hand-over-logins.js';
+import { startCluster, type PlannedChange } from '../app/standalone/start.js';
 import { showLines } from '../operations/deploy/deploy-lines.js';
 import { refuseOwnStack } from '../operations/checks/stack-kind.js';
 import { whyStop } from '../plan/gate.js';
@@ -67,7 +65,7 @@ class StoppedError extends UserError {
 export async function run(): Promise<number> {
   const { stack } = command.opts<Options>();
   try {
-    if (isAboutApp(stack)) await withAppPlan({ stack, purpose: 'deploy' }, deployApp);
+    if (isAboutApp(stack)) await deployApp(stack);
     else if (stack === undefined) await deployStandalone();
     else throw onlyForOwnApp('--stack');
     return 0;
@@ -78,7 +76,20 @@ export async function run(): Promise<number> {
   }
 }
 
-async function deployApp(plan: AppPlan): Promise<void> {
+async function deployApp(stack: string | undefined): Promise<void> {
+  await deploy({
+    prepare: async () => prepareApp(stack),
+    approve: async (plan) => approveApp(await reviewAppPlan(plan)),
+    apply: async ({ plan, log }) => applyPlan(plan, log),
+    async finish({ plan }) {
+      await renewCertificates(plan.stack.clusters);
+      await renewHeartbeats(plan.json);
+    },
+  });
+}
+
+/** @returns the plan, and the log that has its text @throws StoppedError */
+function approveApp(plan: AppPlan): { plan: AppPlan; log: DeployLog | undefined } {
   const { stack, text, own, secrets, unreachable } = plan;
   const reviews = plan.reviews.map((review) => besideOthers(review, plan.others));
   const log = command.opts<Options>().verbose === true ? undefined : logOnTerminal(text, secrets, stack.clusters);
@@ -94,9 +105,7 @@ async function deployApp(plan: AppPlan): Promise<void> {
     if (log) console.log(log.whereabouts());
     throw error;
   }
-  await applyPlan(plan, log);
-  await renewCertificates(stack.clusters);
-  await renewHeartbeats(plan.json);
+  return { plan, log };
 }
 
 function adoptAdvice({ stack, unproven }: AppPlan): string {
@@ -107,24 +116,20 @@ function adoptAdvice({ stack, unproven }: AppPlan): string {
   );
 }
 
-/**
- * As start, with a review in place of its question. Terraform plans again, from the same state, since the operation
- * lock is held from the review to the end, and from the same settings.
- */
+/** As start, with a review in place of its question. */
 async function deployStandalone(): Promise<void> {
   const settings = loadSettings(projectDirectory);
   await refuseOwnStack(settings.prefix, 'deploy', openDocker());
   const report = openReport();
-  const confirm = async (current: ClusterSettings) => {
-    const reviewed = loadSettings(projectDirectory);
-    showAndCheck([(await planReview(current)).review], knownSecrets(settings.prefix));
-    if (!isDeepStrictEqual(loadSettings(projectDirectory), reviewed))
+  const confirm = async (change: PlannedChange) => {
+    showAndCheck([await change.review()], knownSecrets(settings.prefix));
+    // main.ts has read them later than this process, so the plan may have an edit that the review does not know
+    if (!isDeepStrictEqual(loadSettings(projectDirectory), change.settings))
       throw new UserError('nothing was deployed: the settings were edited during the review; run this again');
-    handOverLogins(settings.prefix);
   };
   const note = report.note.bind(report);
   const output = command.opts<Options>().verbose === true ? console.log : showLines(settings.prefix, note);
-  const view = await startCluster(settings, { report, confirm, output });
+  const view = await startCluster(settings, { report, confirm, isReviewed: true, output });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}`);
 }
 

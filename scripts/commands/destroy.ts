@@ -8,7 +8,7 @@ import { listed } from '../preflight/guards.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openProgress } from '../lib/progress.js';
 import { ask } from '../lib/question.js';
-import { destroyCluster } from '../operations/deploy/destroy.js';
+import { destroyCluster } from '../app/standalone/destroy.js';
 import type { RemovedObject } from '../operations/shared/labelled-objects.js';
 
 interface Options {

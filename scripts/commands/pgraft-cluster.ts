@@ -8,8 +8,8 @@ import { projectDirectory } from '../lib/paths.js';
 import { openProgress, type Progress } from '../lib/progress.js';
 import { rememberSettings } from '../state/deploy-record.js';
 import { deployedIds } from '../state/terraform-state.js';
-import { initialize } from '../operations/deploy/init.js';
-import { destroyCluster } from '../operations/deploy/destroy.js';
+import { initialize } from '../app/standalone/init.js';
+import { destroyCluster } from '../app/standalone/destroy.js';
 import { objectsOf } from '../operations/shared/labelled-objects.js';
 import { printStatus } from '../status/show-status.js';
 

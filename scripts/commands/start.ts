@@ -20,8 +20,8 @@ import { startDescription } from '../lib/start-flags.mjs';
 import { paintFor } from '../status/format.js';
 import { standbyOf } from '../status/standby.js';
 import { statusPage } from '../status/status-page.js';
-import { startCluster } from '../operations/deploy/start.js';
-import { confirmChange } from '../operations/deploy/confirm-change.js';
+import { startCluster, type PlannedChange } from '../app/standalone/start.js';
+import { confirmChange } from '../app/standalone/confirm-change.js';
 import { showLines } from '../operations/deploy/deploy-lines.js';
 import { repairOwnStack } from '../operations/deploy/repair-own-stack.js';
 import { isInOwnStack } from '../operations/checks/stack-kind.js';
@@ -85,8 +85,8 @@ async function deploy(settings: ClusterSettings, progress: Progress, asks: boole
     `Bringing up cluster ${prefix}: ${servers} of PostgreSQL ${postgresVersion} that agree through Raft on one primary.`,
   );
   const output = showLines(prefix, progress.print, progress.detail);
-  const confirm = async (current: ClusterSettings, isNewHere: boolean) => {
-    if (asks) await confirmChange(current, progress, isNewHere);
+  const confirm = async (change: PlannedChange) => {
+    if (asks) await confirmChange(change, progress);
     progress.working('Terraform creates what is missing, and the servers become one cluster');
   };
   return startCluster(settings, { report: progressReport(progress), confirm, output });

@@ -4,7 +4,7 @@ import { answeringObjects, openDocker } from '../access/docker.js';
 import { main } from '../lib/command.js';
 import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
 import { awaitReplacement } from '../operations/deploy/await-replacement.js';
-import { removeUnmanagedServer } from '../operations/deploy/sweep-own-stack.js';
+import { removeUnmanagedServer } from '../operations/deploy/sweep-unmanaged.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('roll', process.env);

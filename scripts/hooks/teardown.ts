@@ -7,11 +7,11 @@ import { ancestorTerraform, isTearingDown } from '../lib/processes.mjs';
 import { refuseWhileProtected } from '../access/protection.js';
 import { removeSecrets, secretsPath } from '../state/secrets.js';
 import { openReport } from '../lib/report.js';
+import { removeTemporaryServers } from '../operations/backups/database/temporary-server.js';
 import { markWithoutVeto } from '../operations/backups/destroy-mark.js';
 import { stopAbandonedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
-import { sweepBeforeTeardown } from '../operations/deploy/sweep-killed.js';
-import { sweepOwnStack } from '../operations/deploy/sweep-own-stack.js';
+import { sweepBeforeTeardown } from '../operations/deploy/sweep-unmanaged.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { openDocker } from '../access/docker.js';
 import { forgetFormerState } from '../migrations/former-files.js';
@@ -32,11 +32,13 @@ await main(async () => {
   // an unmanaged container would keep Terraform from removing its volume
   await stopAbandonedRestore(prefix, docker);
   await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], docker);
-  if (cluster.ownStack === true) await sweepOwnStack(cluster, docker);
-  await sweepBeforeTeardown(prefix, docker);
+  await sweepBeforeTeardown(cluster, docker);
+  // a killed restore of one database has left these
+  await Promise.all(docker.engines.map(async (engine) => removeTemporaryServers(engine, prefix)));
   forgetFormerState(projectDirectory, prefix);
   changeRecord(prefix, {
     firstDeploy: undefined,
+    unmanaged: undefined,
     lastDeploy: undefined,
     failoverPaused: undefined,
     tried: undefined,

@@ -2,7 +2,7 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { checkAndPrepareDeploy } from '../operations/checks/prepare-deploy.js';
-import { removeUnmanagedServer } from '../operations/deploy/sweep-own-stack.js';
+import { removeUnmanagedServer } from '../operations/deploy/sweep-unmanaged.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('trial', process.env);

@@ -1,29 +1,17 @@
-/** Applies the stacks with the user's Terraform. */
+/** Finds the user's Terraform, and gives the directory and the variables with which it runs for a standalone cluster. */
 import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { engineVariables } from '../../cluster/docker-engine.js';
 import { projectEnvironment, usualPrefix } from '../../cluster/settings/load.js';
 import { claimOutputDirectory, stateDirectory } from '../../cluster/state-path.js';
 import { SettingsError } from '../../cluster/settings/checks.js';
-import type { ClusterSettings } from '../../cluster/settings/schema.js';
-import { forgetChecksums, withoutForeign } from '../../base/terraform-run.mjs';
+import { withoutForeign } from '../../base/terraform-run.mjs';
 import { oldestVersion } from '../../base/requirements.mjs';
 import { hasColours } from './progress.js';
 import { UserError } from './errors.js';
-import { hookErrorsVariable, takeHookErrors } from './hook-errors.mjs';
-import { runToCompletion, type Ended } from './interruption.js';
-import { clusterDirectory, isInstalled, makePrivateDirectory, programDirectory, projectDirectory } from './paths.js';
+import { isInstalled, projectDirectory } from './paths.js';
 import type { Shell } from './shell.js';
-import { openTranscript } from './transcript.js';
 
-export type Action = 'deploy' | 'destroy';
-
-export interface StacksEnded extends Ended {
-  /** The file with everything that it printed, relative to the project's directory. */
-  readonly log: string;
-  /** The error messages in the output; empty on success. */
-  readonly cause: string;
-}
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
@@ -107,54 +95,4 @@ export function terraformEnvironment(
     CHECKPOINT_DISABLE: '1',
     TERRAFORM_BINARY_NAME: program,
   };
-}
-
-/**
- * The equivalent of `cdktf deploy '*'` or `cdktf destroy '*'`, through scripts/commands/stacks.ts. The cdktf CLI takes six
- * seconds to start, and reports success when its Terraform is killed.
- *
- * A signal stops Terraform gracefully. The output is logged in the cluster's directory.
- *
- * @param output called for each line of output
- * @param redact gives the form in which the log has a line
- */
-export async function runStacks(
-  action: Action,
-  settings: ClusterSettings,
-  program: string,
-  output: (line: string) => void,
-  redact?: (line: string) => string,
-): Promise<StacksEnded> {
-  const outdir = deployDirectory(settings.prefix);
-  makePrivateDirectory(clusterDirectory(settings.prefix));
-  if (settings.dockerProvider === 'embedded') forgetChecksums(outdir);
-  const log = join(stateDirectory(settings.prefix), 'cdktf.log');
-  const transcript = openTranscript(resolve(projectDirectory, log), redact);
-  const errors = join(clusterDirectory(settings.prefix), 'hook-errors');
-  rmSync(errors, { force: true });
-  const ended = await runToCompletion(
-    {
-      program: process.execPath,
-      args: [join(programDirectory, 'scripts/run.mjs'), 'stacks', action],
-      cwd: projectDirectory,
-      env: {
-        ...projectEnvironment(projectDirectory),
-        ...terraformEnvironment(program, false),
-        // the stack reads the settings again, and a destroy may have left this one out
-        ...(action === 'destroy' && { PGRAFT_PROTECT_DATA: String(settings.protectData) }),
-        [hookErrorsVariable]: errors,
-        CDKTF_OUTDIR: outdir,
-      },
-      terraform: program,
-      output: (line) => {
-        transcript.add(line);
-        output(line);
-      },
-    },
-    console.error,
-  );
-  const failure = transcript.failure();
-  if (failure !== undefined) console.error(`warning: ${log} lacks some or all of Terraform's output: ${failure}`);
-  const cause = takeHookErrors(errors).join('\n') || transcript.excerpt();
-  return { ...ended, log, cause: ended.status === 0 ? '' : cause };
 }

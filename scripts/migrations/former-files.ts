@@ -14,12 +14,10 @@ const firstDeploy = z.strictObject({ attempt: z.int(), finished: z.boolean() });
 
 /** @throws SettingsError when a file is damaged */
 export function readFormerRecord(directory: string): ClusterRecord {
-  const [first = '', unfinished = '', unmanaged = '', paused = ''] = recordFiles.map((name) => join(directory, name));
-  const fix = 'remove it: containers of a killed deploy are then named, and not removed';
+  const [first = '', unfinished = '', , paused = ''] = recordFiles.map((name) => join(directory, name));
   return {
     firstDeploy: parsed(first, firstDeploy, rewriteFix('{"attempt": 1, "finished": true}')),
     unfinished: existsSync(unfinished) || undefined,
-    unmanaged: parsed(unmanaged, z.object({ strangers: z.array(z.string()) }), fix)?.strangers,
     failoverPaused: existsSync(paused) || undefined,
   };
 }

@@ -48,25 +48,11 @@ export function hasPassedInThisRun(prefix: string): boolean {
   return tried?.run?.pid === pid && tried.run.started === started && tried.problem === undefined;
 }
 
-export interface DeployRecord {
-  read(): readonly string[] | undefined;
-  write(ids: readonly string[]): void;
-  forget(): void;
-}
-
-/** The containers that Terraform did not know when the last deploy began; undefined before the first one. */
-export function openDeployRecord(prefix: string): DeployRecord {
-  const write = (unmanaged?: readonly string[]) => {
-    changeRecord(prefix, { unmanaged });
-  };
-  return { read: () => readRecord(recordPath(projectDirectory, prefix)).unmanaged, write, forget: write };
-}
-
 /** Call only right after the guards have passed: any unmanaged object that appears later belongs to this deploy. */
 export function beginFirstDeploy(prefix: string, root = projectDirectory): void {
   const attempt = currentAttempt(readRecord(recordPath(root, prefix)).firstDeploy);
   const consent = hasBeginEmptyFlag(prefix, root) && { beginsEmpty: true as const };
-  changeRecord(prefix, { firstDeploy: { attempt, finished: false, ...consent }, unmanaged: [] }, root);
+  changeRecord(prefix, { firstDeploy: { attempt, finished: false, ...consent } }, root);
 }
 
 /** Whether `start --begin-empty` runs this deploy, or has begun the first deploy that this one resumes. */

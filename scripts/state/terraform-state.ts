@@ -27,7 +27,7 @@ const schema = z.object({
         type: z.string(),
         name: z.string().optional(),
         instances: z.array(
-          z.object({ attributes: z.object({ id: z.string().nullish(), name: z.string().nullish() }).nullish() }),
+          z.object({ attributes: z.looseObject({ id: z.string().nullish(), name: z.string().nullish() }).nullish() }),
         ),
       }),
     )
@@ -71,6 +71,18 @@ export async function deployedObjects(path: string, clock?: Clock, isWorking?: I
     .flatMap(({ type, instances }) =>
       instances.map(({ attributes }) => ({ type, id: attributes?.id ?? '', name: attributes?.name ?? '' })),
     );
+}
+
+/** The attributes of every resource in the state. @throws UserError when it is damaged */
+export async function deployedAttributes(path: string): Promise<unknown[]> {
+  const { resources = [] } = (await readState(path)) ?? {};
+  return resources.flatMap(({ instances }) => instances.map(({ attributes }) => attributes));
+}
+
+/** The addresses of the resources in the state. @throws UserError when it is damaged */
+export async function deployedAddresses(path: string): Promise<string[]> {
+  const { resources = [] } = (await readState(path)) ?? {};
+  return resources.flatMap(({ type, name = '', instances }) => (instances.length > 0 ? `${type}.${name}` : []));
 }
 
 /** Undefined if the state is missing or has no resource. @throws UserError when it is damaged */

@@ -62,8 +62,9 @@ describe('npm run plan', () => {
     expect(stdout).toContain('**No change**');
     const calls = readFileSync(join(directory, 'calls'), 'utf8').trim().split('\n');
     expect(calls).toEqual([
-      'plan -input=false -no-color -lock=false -out=tfplan -refresh=false',
-      'show -json -no-color tfplan',
+      'init -input=false -no-color -lock=false',
+      expect.stringMatching(/^plan -input=false -no-color -lock=false -out=\S+ -refresh=false$/),
+      expect.stringMatching(/^show -json -no-color \S+tfplan$/),
     ]);
   });
 
@@ -110,7 +111,7 @@ describe('npm run plan', () => {
     writeFileSync(join(directory, 'broken'), '');
     const { status, stderr } = run(world, world);
     expect(status).toBe(1);
-    expect(stderr).toContain('terraform plan failed: Error: told to fail');
+    expect(stderr).toContain('terraform plan of stack cluster failed: Error: told to fail');
   });
 
   it.each([

@@ -1,6 +1,6 @@
 /**
  * Which folder has deployed a standalone cluster last. Each deploy leaves a random id there and on the servers. A folder
- * without the servers' id is behind: its Terraform state is not believed, and what that lacks is no leftover.
+ * without the servers' id is behind: its Terraform state is not believed, and is rebuilt.
  */
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';

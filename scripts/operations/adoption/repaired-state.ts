@@ -1,8 +1,8 @@
-/** Adds to the state of a user's stack what it lacks of a cluster. The stack's other resources stay as they are. Pure. */
+/** Adds to a stack's state what it lacks of a cluster. The stack's other resources stay as they are. Pure. */
 import * as z from 'zod';
 import type { HookName } from '../../../cluster/hooks.js';
 import { onMachine } from '../../../cluster/hosts.js';
-import { containerName } from '../../../cluster/topology.js';
+import { nodeName } from '../../../cluster/topology.js';
 import type { Container } from '../../access/docker.js';
 import { UserError } from '../../lib/errors.js';
 import { field } from '../../plan/terraform-plan.js';
@@ -19,6 +19,8 @@ import {
 
 export interface Repair {
   readonly prefix: string;
+  /** The names of its resources have no prefix. @default false */
+  readonly isStandalone?: boolean;
   /** All of the cluster's objects, and its servers among them. */
   readonly objects: readonly NamedObject[];
   readonly containers: readonly Container[];
@@ -101,12 +103,17 @@ function addressOf({ type, name }: Pick<Stored, 'type' | 'name'>): string {
   return `${type}.${name}`;
 }
 
-function withTaint(resource: Stored, { prefix, stopped }: Repair): Stored {
+/** What precedes a short name, such as `primary`, in the names of the cluster's resources. */
+function stemOf({ prefix, isStandalone = false }: Repair): string {
+  return isStandalone ? '' : `${prefix}-`;
+}
+
+function withTaint(resource: Stored, repair: Repair): Stored {
   const isRepeated = repeated.some(
-    (hook) => addressOf(resource).replace(/\d$/, '') === `terraform_data.${prefix}-${hook}`,
+    (hook) => addressOf(resource).replace(/\d$/, '') === `terraform_data.${stemOf(repair)}${hook}`,
   );
   const instances = resource.instances.map((one) =>
-    isRepeated || stopped.some((id) => id === one.attributes?.id) ? { ...one, status: 'tainted' } : one,
+    isRepeated || repair.stopped.some((id) => id === one.attributes?.id) ? { ...one, status: 'tainted' } : one,
   );
   return isOfRoot(resource) ? { ...resource, instances } : resource;
 }
@@ -133,17 +140,20 @@ function objectEntries(plan: Plan, repair: Repair): StateResource[] {
 }
 
 /** For what reverted code no longer declares. Terraform reads the rest from Docker, and then removes it in order. */
-function undeclaredEntry(plan: Plan, { kind, name, id, machine }: NamedObject, { prefix }: Repair): StateResource {
+function undeclaredEntry(plan: Plan, { kind, name, id, machine }: NamedObject, repair: Repair): StateResource {
+  const { prefix } = repair;
+  const stem = stemOf(repair);
   const type = `docker_${kind}`;
   const sibling = declaredIn(plan, type).find((one) => isPartOf(prefix, String(one.change.after?.['name'])));
   if (sibling === undefined) throw new Error(`the plan declares no ${kind} of cluster ${prefix}`);
   const key = plan.configuration.root_module.resources.find((one) => one.address === sibling.address);
-  const alias = machine ? onMachine(`${prefix}-machine`, machine.id) : key?.provider_config_key?.split('.')[1];
-  const network = onMachine(`${prefix}-network`, machine?.id);
-  const names = { container: name, volume: name.replace(/-data$/, '_data'), network };
-  const onNetwork = [`terraform_data.${prefix}-guard`, `docker_network.${network}`];
+  const alias = machine ? onMachine(`${stem}machine`, machine.id) : key?.provider_config_key?.split('.')[1];
+  const network = onMachine(`${stem}network`, machine?.id);
+  const own = `${stem}${name.slice(prefix.length + 1)}`;
+  const names = { container: own, volume: own.replace(/-data$/, '_data'), network };
+  const onNetwork = [`terraform_data.${stem}guard`, `docker_network.${network}`];
   const dependencies = {
-    container: [...onNetwork, `docker_volume.${name}_data`],
+    container: [...onNetwork, `docker_volume.${own}_data`],
     volume: onNetwork,
     network: onNetwork.slice(0, 1),
   };
@@ -171,10 +181,10 @@ function hookEntries(plan: Plan, repair: Repair): StateResource[] {
     (one) => field(one.change.after ?? undefined, 'prefix') === prefix && isLacking(one, repair),
   );
   return rebuildResources(plan, wanted, { objects, containers, identity }).map((entry) => {
-    const [, slot] = /-(?:leave|roll)(\d)$/.exec(entry.name.replace('pooler-roll', '')) ?? [];
+    const [, slot] = /^(?:leave|roll)(\d)$/.exec(entry.name.slice(stemOf(repair).length)) ?? [];
     if (slot === undefined) return entry;
     // the code of an empty slot has no container that these could depend on
-    const server = containerName(prefix, Number(slot));
+    const server = `${stemOf(repair)}${nodeName(Number(slot))}`;
     const [instance] = entry.instances;
     const all = new Set([...instance.dependencies, `docker_container.${server}`, `docker_volume.${server}_data`]);
     return { ...entry, instances: [{ ...instance, dependencies: [...all].sort() }] };

@@ -16,7 +16,7 @@ import { droppedRecord } from '../shared/declaration.js';
 
 export interface Standing {
   /**
-   * - `last`: this folder has deployed last, so containers that its state lacks are leftovers of that deploy
+   * - `last`: this folder has deployed last, so containers that its state lacks were made by that deploy
    * - `behind`: another folder has, and the state is missing or old
    * - `unknown`: nothing says so; there may be no cluster, or one of a user's stack
    */

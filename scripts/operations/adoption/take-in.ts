@@ -1,4 +1,4 @@
-/** Decides what the state of a user's stack has to learn of a cluster before it is planned from. Read-only. */
+/** Decides what a stack's state has to learn of a cluster before it is planned from. Read-only. */
 import { randomUUID } from 'node:crypto';
 import { programVersion } from '../../../base/version.mjs';
 import { declarationHash } from '../../../cluster/declaration.js';
@@ -76,7 +76,15 @@ export async function findGap(
   await expectDescribed(cluster, found);
   const lacksMarker = identity !== undefined && managed.marker === undefined;
   if (!isDue && !lacksMarker && resumesByItself(plan, found, stopped)) return {};
-  const repair = { prefix, objects, containers: found.containers, taken, stopped, identity };
+  const repair = {
+    prefix,
+    isStandalone: cluster.ownStack !== true,
+    objects,
+    containers: found.containers,
+    taken,
+    stopped,
+    identity,
+  };
   return { repair, ...(identity !== held && { newIdentity: identity }) };
 }
 

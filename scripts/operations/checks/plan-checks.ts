@@ -26,8 +26,8 @@ export interface Checked {
   readonly changes: ClusterChanges;
   /** Undefined if the plan does not tell. */
   readonly cluster: HookCluster | undefined;
-  /** The plan is that of npm start, whose state is ours to read. */
-  readonly standalone: boolean;
+  /** The deploy stops at any object that the state lacks, as npm start does unless it repairs the state. */
+  readonly refusesUnmanaged: boolean;
   /** The prefixes of the clusters that the same plan removes. */
   readonly deleted: readonly string[];
   readonly withDocker: boolean;
@@ -97,7 +97,7 @@ async function checkFromState(deploy: PendingDeploy, changes: ClusterChanges, wh
   ]);
 }
 
-async function checkWithDocker(deploy: PendingDeploy, { plan, changes, standalone }: Checked): Promise<Checks> {
+async function checkWithDocker(deploy: PendingDeploy, { plan, changes, refusesUnmanaged }: Checked): Promise<Checks> {
   const { cluster, docker, deleted } = deploy;
   const areApplied = changes.hooks.rules !== undefined;
   // restoreFrom may be the whole edit, and the review says what it does
@@ -106,7 +106,7 @@ async function checkWithDocker(deploy: PendingDeploy, { plan, changes, standalon
   if (ruled.marked?.kind === 'refused') return checksOf([{ marked: ruled.marked }]);
   const guards = (plan.resources.get(hookAddress('guard'))?.action ?? 'none') !== 'none';
   // in a user's stack only the guard minds objects that the state lacks
-  const sweepComes = isFirstDeployUnfinished(cluster.prefix) || !(standalone || guards);
+  const sweepComes = isFirstDeployUnfinished(cluster.prefix) || !(refusesUnmanaged || guards);
   const obstacles =
     guards || createsContainers(plan) ? await findObstacles(cluster, docker, { sweepComes, deleted }) : [];
   const checksPoolers = plan.resources.get(hookAddress('pooler-resume'))?.action === 'replace';

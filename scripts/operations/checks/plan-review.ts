@@ -1,34 +1,20 @@
 /** Gathers the input of a plan review: Terraform's plan, the running cluster and what the hooks would refuse. Read-only. */
 import { join } from 'node:path';
-import { commandName } from '../../../base/commands.mjs';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { hookAddress } from '../../../cluster/hooks.js';
-import { machinesOf } from '../../../cluster/hosts.js';
 import { imageTag } from '../../../cluster/image-tag.js';
-import { lostAddresses } from '../../../cluster/machine-addresses.js';
 import { preferredIds } from '../../../cluster/preferred-primary.js';
 import { claimOutputDirectory } from '../../../cluster/state-path.js';
 import { doubtsOf } from '../../../cluster/settings/doubts.js';
 import { usualPrefix } from '../../../cluster/settings/load.js';
 import { SettingsError } from '../../../cluster/settings/checks.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
-import { withLockOrFail } from '../../../base/lock.mjs';
 import { unlessRefusal, UserError } from '../../lib/errors.js';
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
-import { refuseDuringDeploy } from '../../lib/operation.js';
-import { expectOwnStates, otherClusters } from '../../state/terraform-state.js';
-import {
-  clusterDirectory,
-  isInstalled,
-  makePrivateDirectory,
-  programDirectory,
-  projectDirectory,
-} from '../../lib/paths.js';
+import { otherClusters } from '../../state/terraform-state.js';
+import { isInstalled, programDirectory, projectDirectory } from '../../lib/paths.js';
 import { readProtection } from '../../access/protection.js';
 import { knownSecrets } from '../../state/secrets.js';
-import { $ } from '../../lib/shell.js';
-import { findTerraform, refreshesWhatItForgets } from '../../lib/terraform.js';
-import { planDirectory, planStack } from '../../lib/terraform-plan.js';
 import { readOnlyPass } from '../../lib/one-reading.js';
 import { answeringObjects, openDocker } from '../../access/docker.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
@@ -44,7 +30,6 @@ import { declarationOf } from '../../plan/declaration.js';
 import { fromStateAlone } from '../../plan/limits.js';
 import { silentMachines } from '../../plan/machines.js';
 import { markerIn } from '../../plan/marker.js';
-import { withoutCredentials } from '../../plan/redact.js';
 import { passiveRole } from '../../plan/standby.js';
 import { sourceRetention } from '../sites/source-retention.js';
 import {
@@ -72,41 +57,56 @@ import { whyUnreachable } from '../../access/engines.js';
 import { reviewUnmanaged } from './unmanaged-review.js';
 import { checkVersion } from './version-check.js';
 
-/** @throws UserError when no plan can be made */
-export async function planReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
-  return readOnlyPass(async () => planAndReview(settings));
+/** What Terraform has planned for a standalone cluster. */
+export interface StandalonePlan {
+  /** The output of `terraform show -json`. */
+  readonly json: string;
+  /** Terraform has trusted the state, because it would ask a lost machine. @default false */
+  readonly isBlind?: boolean | undefined;
+  /** The state lacks containers, which a deploy adds to it. @default false */
+  readonly lags?: boolean;
 }
 
-async function planAndReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
-  const { prefix, shrinkBelowMajority } = settings;
-  // check before our own Terraform runs, which would look like a deploy
-  const remarks = [...remarksNow(settings), ...doubtsOf(settings).map((doubt) => `Warning: ${doubt}.`)];
-  const [program] = await Promise.all([findTerraform($), expectOwnStates(prefix)]);
-  // the servers are asked while the stack is synthesized
-  const situating = readSituation(settings);
-  const isBlind = refreshesWhatItForgets(program) && lostAddresses(machinesOf(settings)).length > 0;
-  const refresh = situating.then((situation) => hasDocker(situation) && !isBlind);
-  // avoids an unhandled rejection; the same error surfaces through the situation
-  refresh.catch(() => undefined);
-  const [situation, others, { json, text }] = await Promise.all([
-    situating,
-    otherClusters(prefix),
-    onePlanAtATime(prefix, async () => planStack(settings, program, $, { refresh })),
-  ]);
-  const cluster = hookCluster(settings, imageTag(programDirectory, settings));
-  const found = await gather(prefix, situation, { plan: readPlan(json), cluster, standalone: true, deleted: [] });
-  if (!found.changes.any && hasDocker(situation)) remarks.push(...(await findDrift(cluster, situation)));
-  const unrefreshed = whyUnrefreshed(situation, isBlind);
+export interface PendingReview {
+  /** Whether every engine answers that a deploy needs. */
+  readonly hasDocker: () => Promise<boolean>;
+  readonly review: (plan: StandalonePlan) => Promise<Review>;
+}
+
+/** Begins to ask the servers of a standalone cluster, so that Terraform can plan meanwhile. @param given the caller's remarks */
+export function beginReview(settings: ClusterSettings, given: readonly string[] = []): PendingReview {
+  const remarks = [
+    ...given,
+    ...outputRemarks(settings.prefix),
+    ...doubtsOf(settings).map((doubt) => `Warning: ${doubt}.`),
+  ];
+  const situating = readOnlyPass(async () => readSituation(settings));
+  // avoids an unhandled rejection; the same error surfaces when the situation is used
+  situating.catch(() => undefined);
   return {
-    review: await reviewWithUnlogged({
-      ...found,
-      shrinkBelowMajority,
-      others,
-      remarks: [...remarks, ...found.remarks],
-      unrefreshed,
-    }),
-    raw: withoutCredentials(text),
+    hasDocker: async () => hasDocker(await situating),
+    review: async (plan) => readOnlyPass(async () => reviewStandalone(settings, plan, await situating, remarks)),
   };
+}
+
+async function reviewStandalone(
+  settings: ClusterSettings,
+  { json, isBlind = false, lags = false }: StandalonePlan,
+  situation: Situation,
+  remarks: readonly string[],
+): Promise<Review> {
+  const { prefix, shrinkBelowMajority } = settings;
+  const [plan, cluster] = [readPlan(json), hookCluster(settings, imageTag(programDirectory, settings))];
+  const gathered = await gather(prefix, situation, { plan, cluster, refusesUnmanaged: !lags, deleted: [] });
+  const found = { ...gathered, ...(lags && hasDocker(situation) && (await reviewUnmanaged(cluster, plan, gathered))) };
+  const drift = !found.changes.any && hasDocker(situation) ? await findDrift(cluster, situation) : [];
+  return reviewWithUnlogged({
+    ...found,
+    shrinkBelowMajority,
+    others: await otherClusters(prefix),
+    remarks: [...remarks, ...drift, ...found.remarks],
+    unrefreshed: whyUnrefreshed(situation, isBlind),
+  });
 }
 
 export interface ReviewOptions {
@@ -170,7 +170,7 @@ async function reviewOf(
   const found = await gather(
     prefix,
     situation,
-    { plan, cluster, standalone: false, deleted: beside.removed },
+    { plan, cluster, refusesUnmanaged: false, deleted: beside.removed },
     firstUnfinished,
   );
   const lacking = cluster && hasDocker(situation) ? await reviewUnmanaged(cluster, plan, found) : {};
@@ -318,18 +318,6 @@ async function readSituation(
   }
 }
 
-/** Remarks on the state of this checkout. */
-function remarksNow({ prefix }: ClusterSettings): string[] {
-  const remarks: string[] = [];
-  try {
-    refuseDuringDeploy(prefix);
-  } catch (error) {
-    if (!(error instanceof UserError)) throw error;
-    remarks.push('A deploy is under way: this is a moment in the middle of it. Plan again when it has ended.');
-  }
-  return [...remarks, ...outputRemarks(prefix)];
-}
-
 /** Plain cdktf synthesizes the default cluster to cdktf.out, and refuses if that belongs to another cluster. */
 function outputRemarks(prefix: string): string[] {
   if (isInstalled || usualPrefix(projectDirectory) !== prefix) return [];
@@ -340,13 +328,4 @@ function outputRemarks(prefix: string): string[] {
     if (!(error instanceof SettingsError)) throw error;
     return error.mistakes.map((mistake) => `Plain cdktf refuses to deploy: ${mistake}.`);
   }
-}
-
-async function onePlanAtATime<T>(prefix: string, work: () => Promise<T>): Promise<T> {
-  makePrivateDirectory(clusterDirectory(prefix));
-  return withLockOrFail(`${planDirectory(prefix)}.lock`, commandName('plan'), work, ({ pid }) => {
-    return new UserError(
-      `another ${commandName('plan')} of cluster ${prefix} is under way (process ${pid}); run this again when that has ended`,
-    );
-  });
 }

@@ -5,11 +5,14 @@ import * as z from 'zod';
 import { hookDirectoryVariable, type HookCluster } from '../../../cluster/hook-input.js';
 import type { HookName } from '../../../cluster/hooks.js';
 import { markerInput, type Marker, type MarkerPart } from '../../../cluster/marker.js';
+import { statePath } from '../../../cluster/state-path.js';
 import { clusterLabel } from '../../../cluster/topology.js';
 import { systemClock } from '../../lib/clock.js';
+import { projectDirectory } from '../../lib/paths.js';
 import { describeProcess } from '../../lib/processes.mjs';
 import { $, outcomeOf } from '../../lib/shell.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { deployedAttributes } from '../../state/terraform-state.js';
 import type { Managed } from './unmanaged.js';
 
 export interface StateObject {
@@ -87,7 +90,9 @@ const storedObject = z.object({ id: z.string(), name: z.string() });
 /** For a hook. @returns undefined if the saved state has nothing of the cluster yet, as early in its first deploy */
 export async function pullManaged(cluster: HookCluster): Promise<Managed | undefined> {
   const { prefix } = cluster;
-  const resources = await pullForHook();
+  // the Teardown of a standalone cluster is not given the stack's directory
+  const resources =
+    cluster.ownStack === true ? await pullForHook() : await deployedAttributes(statePath(projectDirectory, prefix));
   if (!prefixesWith(['guard'], resources).includes(prefix)) return undefined;
   // not by label, which a container that was taken in may lack until Terraform has read it
   const objects = resources.flatMap((one) => storedObject.safeParse(one).data ?? []);

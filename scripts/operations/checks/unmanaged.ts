@@ -1,5 +1,5 @@
 /**
- * Finds the Docker objects of a cluster that the state of a user's stack lacks, as after a killed deploy: a remote state
+ * Finds the Docker objects of a cluster that a stack's state lacks, as after a killed deploy: a state
  * is saved only now and then. Names and labels prove nothing, because another stack may have the same prefix. Read-only.
  */
 import * as z from 'zod';
@@ -75,7 +75,7 @@ export async function findUnmanagedIn(cluster: HookCluster, managed: Managed, do
   );
   const unproven = missing.filter((one) => !own.includes(one));
   const applied = records?.get(declarationRecord);
-  if (applied !== undefined && applied.cluster.ownStack !== true)
+  if (applied !== undefined && applied.cluster.ownStack !== true && cluster.ownStack === true)
     return {
       own,
       unproven,

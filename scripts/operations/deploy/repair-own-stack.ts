@@ -11,7 +11,7 @@ import type { Report } from '../../lib/report.js';
 import { problemsOf } from '../../status/health.js';
 import { readStatus } from '../../status/read-status.js';
 import { changeCluster } from '../entry/change-cluster.js';
-import { startStopped } from './start.js';
+import { startStopped } from './start-stopped.js';
 import { seeLogs, waitForState } from '../shared/node-commands.js';
 import { settleUpgrade } from '../upgrade/settle.js';
 import { declarationRecord } from '../../access/declaration-record.js';

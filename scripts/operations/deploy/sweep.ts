@@ -3,7 +3,6 @@ import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { findUnmanaged, type NamedObject } from '../../preflight/guards.js';
 import type { Docker } from '../../access/docker.js';
 import { fromAll } from '../../access/engines.js';
-import { afresh } from '../../lib/one-reading.js';
 import { startedAndUnformed } from '../members/unformed.js';
 
 /**
@@ -36,9 +35,7 @@ export async function removeLeftovers(
   kinds: readonly NamedObject['kind'][],
   docker: Docker,
 ): Promise<void> {
-  const created = await afresh(async () =>
-    fromAll(docker, async (engine) => engine.containers({ status: ['created'] })),
-  );
+  const created = await fromAll(docker, async (engine) => engine.containers({ status: ['created'] }));
   const neverStarted = new Set(created.map(({ id }) => id));
   // containers go first, because Docker refuses to remove networks and volumes in use
   for (const kind of ['container', 'volume', 'network'] as const) {

@@ -112,7 +112,7 @@ it('comes back there, and an application with its old URL reads all rows', async
 it('is left as it is by the next npm start', async () => {
   const before = await servers();
   await project.mustStart();
-  expect(readFileSync(site.file('cdktf.log'), 'utf8')).toContain('0 added, 0 changed, 0 destroyed');
+  expect(readFileSync(site.file('cdktf.log'), 'utf8')).toContain('No changes.');
   expect(await servers()).toEqual(before);
 });
 

@@ -148,7 +148,7 @@ export const table: readonly Row[] = [
   feature(
     [
       'scripts/operations/backups/*',
-      'scripts/operations/deploy/disaster-recovery.ts',
+      'scripts/app/standalone/disaster-recovery.ts',
       'scripts/commands/backup*.ts',
       'scripts/commands/restore.ts',
     ],

@@ -167,7 +167,7 @@ export const suites: readonly Suite[] = [
       'bad-input examples foreign-files hardening ordinary-work package page shared-defaults terminals',
     ),
   },
-  { name: 'team', tests: inside('cluster', 'app protection repair stale-folder') },
+  { name: 'team', tests: inside('cluster', 'app killed-deploy protection repair stale-folder') },
   { name: 'clients', tests: inside('cluster', 'clients/clients clients/tls pooler pooler-page pooler-switchover') },
   { name: 'consumers', tests: ['cluster/slots', 'faults/consumers'] },
   { name: 'cancelled-jobs', tests: [...inside('cluster/cancelled', 'life-1 life-2 life-3'), 'hosts/cancelled'] },

@@ -57,10 +57,13 @@ describe('a quiet apply that fails', () => {
 
   async function failureAfter(output: string, cause = ''): Promise<string> {
     writeFileSync(file('output'), output);
-    if (cause !== '') writeFileSync(file('hook-errors'), `${cause}\0`);
+    writeFileSync(file('hook-errors'), cause && `${cause}\0`);
     const own = new Map(hooks.map((address) => [address, { prefix: 'shop', address }]));
     const log = { add: () => undefined, whereabouts: () => '' };
-    return applyPlan({ ...planOf('cat output >&2; exit 1'), own }, log).then(() => 'no failure', messageOf);
+    return applyPlan({ ...planOf('cp hook-errors "$PGRAFT_HOOK_ERRORS"; cat output >&2; exit 1'), own }, log).then(
+      () => 'no failure',
+      messageOf,
+    );
   }
 
   it("shows the hooks' error once and whole, and every other error", async () => {

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
@@ -14,8 +14,6 @@ describe('runToCompletion', () => {
   let told: string[];
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'pgraft-interruption-'));
-    // a program called terraform, which the shell then is
-    symlinkSync('/bin/bash', join(directory, 'terraform'));
     source = new EventEmitter();
     told = [];
   });
@@ -27,28 +25,28 @@ describe('runToCompletion', () => {
   const read = (name: string) => (existsSync(file(name)) ? readFileSync(file(name), 'utf8') : '');
   const seen = async (name: string) => eventually(`the file ${name}`, () => existsSync(file(name)), Boolean, 10_000);
 
-  /** Run `script` in place of cdktf. */
+  /** Run `script` in place of Terraform. */
   async function run(script: string) {
-    writeFileSync(file('cdktf.sh'), script);
-    const command = { program: 'bash', args: ['cdktf.sh'], cwd: directory, env: process.env, terraform: 'terraform' };
-    return runToCompletion({ ...command, output: () => undefined }, (line) => told.push(line), source);
+    writeFileSync(file('terraform.sh'), script);
+    const command = { program: 'bash', args: ['terraform.sh'], cwd: directory, env: process.env };
+    return runToCompletion({ ...command, output: 1 }, (line) => told.push(line), source);
   }
 
   /** A fake terraform: after the first signal it keeps working until the file `go` exists. */
-  const terraform = `./terraform -c '
+  const terraform = `
     trap "echo interrupted >> log; interrupted=yes" INT
     touch up
     until [ -n "$interrupted" ] && [ -e go ]; do read -r -t 0.05 <> pipe; done
-    echo done >> log; exit 1'`;
+    echo done >> log; exit 1`;
   const first = 'mkfifo pipe\n';
 
-  it('gives the exit status, also without any terraform', async () => {
+  it('gives the exit status', async () => {
     expect(await run('exit 7')).toEqual({ status: 7, interruptedBy: undefined });
     expect(told).toEqual([]);
   });
 
   it.each(['SIGINT', 'SIGTERM', 'SIGHUP'])('on %s asks terraform to stop, once, and waits for it', async (signal) => {
-    const ended = run(`${first}${terraform}\nexit $?`);
+    const ended = run(`${first}${terraform}`);
     await seen('up');
     source.emit(signal, signal);
     source.emit(signal, signal);
@@ -66,31 +64,19 @@ describe('runToCompletion', () => {
     expect(source.eventNames()).toEqual([]);
   });
 
-  it('asks a terraform that is started only afterwards, too', async () => {
-    const ended = run(
-      `${first}touch synthesizing\nuntil [ -e asked ]; do read -r -t 0.05 <> pipe; done\n${terraform}\nexit $?`,
-    );
-    await seen('synthesizing');
-    source.emit('SIGINT', 'SIGINT');
-    writeFileSync(file('asked'), '');
-    writeFileSync(file('go'), '');
-    expect(await ended).toEqual({ status: 1, interruptedBy: 'SIGINT' });
-    expect(read('log')).toBe('interrupted\ndone\n');
-  });
-
-  it('keeps reading from terraform when its own output can no longer be written', async () => {
+  it('waits for terraform when its own output can no longer be written', async () => {
     const module = new URL('../../../../scripts/lib/interruption.ts', import.meta.url);
-    const script = 'until [ -e shown ]; do echo working; read -r -t 0.05 <> pipe; done; echo saving; touch saved';
-    const command = { program: 'bash', args: ['-c', `${first}${script}`], cwd: directory, terraform: 'terraform' };
+    const script = 'until [ -e shown ]; do read -r -t 0.05 <> pipe; done; touch saved';
+    const command = { program: 'bash', args: ['-c', `${first}${script}`], cwd: directory };
     writeFileSync(
       file('caller.mjs'),
-      `import { writeFileSync } from 'node:fs';
+      `import { openSync, writeFileSync } from 'node:fs';
       const { runToCompletion } = await import(${JSON.stringify(module)});
-      const output = (line) => {
-        process.stdout.write(line);
-        setImmediate(() => writeFileSync(${JSON.stringify(file('shown'))}, ''));
-      };
-      await runToCompletion({ ...${JSON.stringify(command)}, env: process.env, output }, console.error);`,
+      const output = openSync(${JSON.stringify(file('output'))}, 'w');
+      const ended = runToCompletion({ ...${JSON.stringify(command)}, env: process.env, output }, console.error);
+      process.stdout.write('working');
+      setImmediate(() => writeFileSync(${JSON.stringify(file('shown'))}, ''));
+      await ended;`,
     );
     const caller = spawn(process.execPath, ['--import', 'tsx', file('caller.mjs')], { stdio: 'pipe' });
     caller.stdout.destroy();
@@ -99,7 +85,7 @@ describe('runToCompletion', () => {
   });
 
   it('fails when the program is not there', async () => {
-    const command = { program: file('nothing'), args: [], cwd: directory, env: {}, terraform: 'terraform', output: 1 };
+    const command = { program: file('nothing'), args: [], cwd: directory, env: {}, output: 1 };
     await expect(runToCompletion(command, () => undefined, source)).rejects.toThrow('ENOENT');
     expect(source.eventNames()).toEqual([]);
   });

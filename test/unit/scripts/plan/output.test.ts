@@ -9,16 +9,18 @@ import { deployed, plannedFrom } from './worlds.js';
 const mistakes = 'nodes = 12: above 9\nmemory = 1: below 256';
 
 vi.mock('../../../../scripts/app/find-cluster.js', () => ({ isAboutApp: () => true }));
+vi.mock('../../../../scripts/app/deploy.js', () => ({
+  deploy: async ({ approve }: { approve: () => Promise<unknown> }) => approve(),
+}));
 vi.mock('../../../../scripts/app/plan-app.js', () => ({
-  withAppPlan: (_options: unknown, work: (plan: object) => unknown) =>
-    work({
-      stack: { clusters: [] },
-      unproven: [],
-      reviews: [plannedFrom({ ...deployed, nodes: 1 })],
-      text: 'the raw plan',
-      secrets: [],
-      others: [],
-    }),
+  reviewAppPlan: () => ({
+    stack: { clusters: [] },
+    unproven: [],
+    reviews: [plannedFrom({ ...deployed, nodes: 1 })],
+    text: 'the raw plan',
+    secrets: [],
+    others: [],
+  }),
 }));
 vi.mock('../../../../scripts/operations/checks/plan-review.js', () => ({
   reviewsOf() {

@@ -70,7 +70,6 @@ describe('the record of a cluster', () => {
     ['first-deploy.json', '{"attempt":2,"finished":true}\n', { firstDeploy: { attempt: 2, finished: true } }],
     ['first-deploy.json', '{"attempt":1,"finished":false}\n', { firstDeploy: { attempt: 1, finished: false } }],
     ['unfinished', 'npm start has begun a deploy that has not ended well yet\n', { unfinished: true }],
-    ['strangers.json', '{"strangers":["c0ffee"]}\n', { unmanaged: ['c0ffee'] }],
     ['failover-paused', 'a hook has paused failover for a lowered setting\n', { failoverPaused: true }],
   ] as const)('takes over %s %j of an older version', (name, text, record) => {
     write(name, text);
@@ -88,7 +87,7 @@ describe('the record of a cluster', () => {
     write('unfinished', '');
     write('failover-paused', '');
     changeRecord('pgraft', { failoverPaused: undefined }, root);
-    const record = { firstDeploy: { attempt: 3, finished: true }, unfinished: true, unmanaged: [] };
+    const record = { firstDeploy: { attempt: 3, finished: true }, unfinished: true };
     expect(read()).toEqual(record);
     // of a process that was killed before it had removed it
     write('failover-paused', '');
@@ -108,8 +107,8 @@ describe('the record of a cluster', () => {
     expect(() => isFirstDeployUnfinished('pgraft', root)).toThrow(`${name} is damaged; write {`);
   });
 
-  it('refuses a damaged strangers.json, and says what to do', () => {
-    write('strangers.json', '{');
-    expect(read).toThrow('strangers.json is damaged; remove it');
+  it('reads a record with the list of unmanaged containers, which releases up to 0.4.0 have kept', () => {
+    write('cluster.json', '{"unfinished":true,"unmanaged":["c0ffee"]}');
+    expect(read()).toMatchObject({ unfinished: true });
   });
 });

@@ -4,7 +4,7 @@ import { hookCluster, trialHash } from '../../../../../cluster/container-definit
 import { declarationHash } from '../../../../../cluster/declaration.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { rebuildState, type Present } from '../../../../../scripts/operations/adoption/rebuilt-state.js';
-import { mismatchWithHosts } from '../../../../../scripts/operations/adoption/adopt.js';
+import { mismatchWithHosts } from '../../../../../scripts/app/standalone/adopt.js';
 import { threeMachines } from '../../fake-machines.js';
 import { container } from '../../fakes.js';
 

@@ -233,3 +233,24 @@ describe('a state that lacks a growth which the code has reverted', () => {
     expect(at(added)?.provider).toBe(`provider["${docker}"].home`);
   });
 });
+
+describe('the state of a standalone cluster, whose addresses have no prefix', () => {
+  const short = (change: Change) => ({ ...change, address: change.address.replace('.pgraft-', '.') });
+  const empty = { node: 2, container: 'pgraft-replica1', present: 'no' };
+  const hooks = [hook('join', {}, {}), hook('leave2', empty, {})].map(short);
+  const grown = {
+    isStandalone: true,
+    taken: [object('container', 'pgraft-replica1', 'id-2'), object('volume', 'pgraft-replica1-data')],
+    containers: [container(2)],
+  };
+  const [added, data] = ['docker_container.replica1', 'docker_volume.replica1_data'];
+
+  it('repeats Join, and has a server that is not declared leave before its volume is deleted', () => {
+    const resources = hooks.map(({ address }) => stored(address));
+    const { at, tainted } = repair(resources, [short(primary), short(volume), ...hooks], grown);
+    expect(tainted).toEqual(['terraform_data.join']);
+    expect(at('terraform_data.leave2')?.instances[0]?.dependencies).toEqual([added, data]);
+    expect(at(added)?.instances[0]?.dependencies).toEqual(['terraform_data.guard', 'docker_network.network', data]);
+    expect(at(data)?.instances).toMatchObject([{ attributes: { id: 'pgraft-replica1-data' } }]);
+  });
+});

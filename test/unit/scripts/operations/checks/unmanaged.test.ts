@@ -13,7 +13,10 @@ import { UserError } from '../../../../../scripts/lib/errors.js';
 import { findGap } from '../../../../../scripts/operations/adoption/take-in.js';
 import { reviewUnmanaged } from '../../../../../scripts/operations/checks/unmanaged-review.js';
 import { findUnmanagedIn, type Managed } from '../../../../../scripts/operations/checks/unmanaged.js';
-import { removeUnmanagedServer, sweepOwnStack } from '../../../../../scripts/operations/deploy/sweep-own-stack.js';
+import {
+  removeUnmanagedServer,
+  sweepBeforeTeardown,
+} from '../../../../../scripts/operations/deploy/sweep-unmanaged.js';
 import type { Attributes, ResourceChange, TerraformPlan } from '../../../../../scripts/plan/terraform-plan.js';
 import { clusterOn, dockerOver, prefix, threeMachines } from '../../fake-machines.js';
 import { container, dockerAnswering } from '../../fakes.js';
@@ -431,16 +434,24 @@ describe('removeUnmanagedServer', () => {
   });
 });
 
-describe('sweepOwnStack', () => {
+describe('sweepBeforeTeardown', () => {
   it("removes a proven server with its volume, and leaves the state's objects to Terraform", async () => {
     world.managed = { ids: allBut(), marker: undefined, hasNetwork: false };
-    await sweepOwnStack(local, having([...whole, server(4), data(4)]));
+    await sweepBeforeTeardown(local, having([...whole, server(4), data(4)]));
+    expect(world.done).toEqual(['container rm --force id-4', `volume rm ${data(4).name}`]);
+  });
+
+  it('does the same for a standalone cluster', async () => {
+    const standalone = { ...local, ownStack: undefined };
+    world.records = { declaration: { cluster: standalone } };
+    world.managed = { ids: allBut(), marker: undefined, hasNetwork: false };
+    await sweepBeforeTeardown(standalone, having([...whole, server(4), data(4)]));
     expect(world.done).toEqual(['container rm --force id-4', `volume rm ${data(4).name}`]);
   });
 
   it('archives before it removes a declared server', async () => {
     world.managed = { ids: allBut('id-2'), marker: 'ours', hasNetwork: false };
-    await sweepOwnStack({ ...local, backup: parseSettings({ context: { backup: {} } }).backup }, having(whole));
+    await sweepBeforeTeardown({ ...local, backup: parseSettings({ context: { backup: {} } }).backup }, having(whole));
     expect(world.done).toEqual(['archive', 'container rm --force id-2']);
   });
 
@@ -451,7 +462,7 @@ describe('sweepOwnStack', () => {
     ['cannot be read', new UserError('the backend does not answer')],
   ])('removes nothing if the state %s', async (_, managed) => {
     world.managed = managed;
-    await sweepOwnStack(local, having(whole));
+    await sweepBeforeTeardown(local, having(whole));
     expect(world.done).toEqual([]);
   });
 });

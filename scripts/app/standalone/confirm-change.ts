@@ -3,7 +3,6 @@ import { projectNoun } from '../../../base/commands.mjs';
 import { catalogOf } from '../../../cluster/catalog.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { imageTag } from '../../../cluster/image-tag.js';
-import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { readTextFile } from '../../../base/text-file.mjs';
 import { openDocker } from '../../access/docker.js';
@@ -17,16 +16,18 @@ import { knownSecrets } from '../../state/secrets.js';
 import { reviewText } from '../../plan/markdown.js';
 import { withoutSecrets } from '../../plan/redact.js';
 import { isDeclaredDifferently } from '../../plan/state.js';
-import { planReview } from '../checks/plan-review.js';
-import { readRemovedRoles } from '../shared/removed-roles.js';
+import { readRemovedRoles } from '../../operations/shared/removed-roles.js';
+import type { PlannedChange } from './start.js';
 
 const stays = 'nothing was deployed';
 
 /**
- * @param isNewHere the cluster may be another project's with the same prefix, so a Safe change is asked about too
+ * A cluster that is new here may be another project's with the same prefix, so a Safe change of it is asked about too.
+ *
  * @throws UserError unless the change is Safe or the user agrees; InterruptedError
  */
-export async function confirmChange(settings: ClusterSettings, progress: Progress, isNewHere: boolean): Promise<void> {
+export async function confirmChange(change: PlannedChange, progress: Progress): Promise<void> {
+  const { settings, isNewHere } = change;
   const { prefix } = settings;
   const state = readTextFile(statePath(projectDirectory, prefix));
   if (state === undefined || isFirstDeployUnfinished(prefix)) return;
@@ -37,7 +38,7 @@ export async function confirmChange(settings: ClusterSettings, progress: Progres
     if (removed === undefined || removed.length === 0) return;
   }
   progress.working('The change is reviewed');
-  const { review } = await planReview(settings);
+  const review = await change.review();
   if (review.level === 'none' || (review.level === 'safe' && !isNewHere)) return;
   progress.working('');
   // takes the spinner off the screen

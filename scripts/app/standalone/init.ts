@@ -10,11 +10,11 @@ import { withLive } from '../../access/open.js';
 import { readStatus } from '../../status/read-status.js';
 import { brokenCompanions } from '../../status/sidecars.js';
 import type { ClusterView } from '../../access/view.js';
-import { readStanding } from '../adoption/standing.js';
+import { readStanding } from '../../operations/adoption/standing.js';
 import { confirmChange } from './confirm-change.js';
 import { startCluster } from './start.js';
-import { progressIn } from './deploy-lines.js';
-import { initLines, provenBy, type InitLine } from './init-page.js';
+import { progressIn } from '../../operations/deploy/deploy-lines.js';
+import { initLines, provenBy, type InitLine } from '../../operations/deploy/init-page.js';
 
 export interface InitOptions {
   readonly progress: Progress;
@@ -50,8 +50,8 @@ export async function initialize(settings: ClusterSettings, { progress, beforeDe
       beforeDeploy();
       page.complete('begin');
     },
-    confirm: async (current, isNewHere) => {
-      if (isNewHere && process.stdin.isTTY && process.stderr.isTTY) await confirmChange(current, progress, isNewHere);
+    confirm: async (change) => {
+      if (change.isNewHere && process.stdin.isTTY && process.stderr.isTTY) await confirmChange(change, progress);
     },
     output: page.onLine,
   });

@@ -13,7 +13,6 @@ import {
   changeRecord,
   finishFirstDeploy,
   isFirstDeployUnfinished,
-  openDeployRecord,
   rememberSettings,
 } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
@@ -23,10 +22,7 @@ import { projectDirectory, removePrivateFile, writePrivateFile } from '../../lib
 import { readProtection } from '../../access/protection.js';
 import type { Report } from '../../lib/report.js';
 import { secretsPath, writeSecrets, type Secrets } from '../../state/secrets.js';
-import { $ } from '../../lib/shell.js';
-import { planStack } from '../../lib/terraform-plan.js';
 import { deployedIds } from '../../state/terraform-state.js';
-import { deployDirectory, findTerraform } from '../../lib/terraform.js';
 import type { Review } from '../../plan/review.js';
 import type { ClusterObjects, Container, Docker, Pooler } from '../../access/docker.js';
 import { readIdentity } from '../../access/identity.js';
@@ -34,17 +30,19 @@ import { withLive, type Live } from '../../access/open.js';
 import { borrowSecrets } from '../../access/recover-secrets.js';
 import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
-import { planReview } from '../checks/plan-review.js';
-import { refuseOwnStack } from '../checks/stack-kind.js';
-import { adoptTls } from '../tls/apply.js';
+import { refuseOwnStack } from '../../operations/checks/stack-kind.js';
+import { adoptTls } from '../../operations/tls/apply.js';
 import { openDocker } from '../../access/docker.js';
-import { recordDeployHere } from './last-deploy.js';
-import { rebuildState, type Present } from './rebuilt-state.js';
-import { takeRemembered } from './remembered-settings.js';
-import { readStanding, type Standing } from './standing.js';
+import { recordDeployHere } from '../../operations/adoption/last-deploy.js';
+import { rebuildState, type Present } from '../../operations/adoption/rebuilt-state.js';
+import { takeRemembered } from '../../operations/adoption/remembered-settings.js';
+import { readStanding, type Standing } from '../../operations/adoption/standing.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
-import { readClusterVersion } from '../shared/version.js';
+import { readClusterVersion } from '../../operations/shared/version.js';
+import { initialize, makePlan, withPlanFile } from '../saved-plan.js';
+import { synthesizeStandalone } from './built-in-app.js';
+import { planReview } from './review.js';
 
 /**
  * Call it within enter(). Changes nothing in Docker. A failed attempt leaves the Terraform state as it was.
@@ -114,7 +112,6 @@ export async function replaceState(
     dockerProvider,
     preferredPrimary,
   });
-  const program = await findTerraform($);
   const state = statePath(projectDirectory, prefix);
   const undo = setAside(state);
   // Ctrl-C ends the process without reaching the catch block
@@ -123,8 +120,9 @@ export async function replaceState(
     await report.step('a Terraform state is made of what runs', async () => {
       const present = await findPresent(prefix, containers, docker);
       // plan in the deploy directory, because the state holds a path relative to it
-      const directory = deployDirectory(prefix);
-      const { json } = await planStack(settings, program, $, { refresh: true, directory, variables });
+      const stack = await synthesizeStandalone(settings, { writes: false, variables });
+      await initialize(stack);
+      const json = await withPlanFile(async (file) => (await makePlan(stack, file)).json());
       writePrivateFile(state, rebuildState(json, { ...present, members, applied, dropped, finished: last?.finished }));
     });
     await check?.(settings);
@@ -133,7 +131,6 @@ export async function replaceState(
     writeSecrets(secretsPath(prefix), { ...secrets, formed: true, members: [...members] });
     beginFirstDeploy(prefix);
     finishFirstDeploy(prefix);
-    openDeployRecord(prefix).write([]);
     changeRecord(prefix, { hosts: found.hosts, unfinished: undefined });
     if (last !== undefined) await recordDeployHere(prefix, last.id);
   } catch (error) {

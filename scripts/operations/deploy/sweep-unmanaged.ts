@@ -1,6 +1,7 @@
 /**
- * For the hooks of a user's stack: removes what a killed deploy has made and the state lacks. `deploy` takes that into
- * the state beforehand. Under plain cdktf only hooks run, and they cannot write a state that their Terraform has locked.
+ * For the hooks: removes what a killed deploy has made and the state lacks. A destroy needs that, and so does a plain cdktf
+ * deploy of a user's stack, in which only hooks run: they cannot write a state that their Terraform has locked. Every other
+ * deploy takes those objects into the state beforehand.
  */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { volumeName } from '../../../cluster/topology.js';
@@ -45,7 +46,7 @@ export async function removeUnmanagedServer(cluster: HookCluster, node: number):
 }
 
 /** Without regard for availability. A state that cannot be read blocks no destroy. */
-export async function sweepOwnStack(cluster: HookCluster, docker: Docker): Promise<void> {
+export async function sweepBeforeTeardown(cluster: HookCluster, docker: Docker): Promise<void> {
   const managed = await pullManaged(cluster).catch((error: unknown) => {
     if (!isRefusal(error)) throw error;
     console.log(`warning: ${error.message}`);

@@ -14,17 +14,20 @@ import { progressReport } from '../../lib/report.js';
 import { removeSecrets, secretsPath } from '../../state/secrets.js';
 import { $ } from '../../lib/shell.js';
 import { expectOwnStates } from '../../state/terraform-state.js';
-import { findTerraform, runStacks } from '../../lib/terraform.js';
+import { findTerraform } from '../../lib/terraform.js';
 import { openDocker, type Docker } from '../../access/docker.js';
-import { admit, withLocks } from '../entry/enter.js';
-import { refuseOwnStack } from '../checks/stack-kind.js';
-import { settingsForDestroy } from './destroy-settings.js';
-import { catchUpForDestroy } from '../adoption/catch-up.js';
-import { noteIn, progressIn } from './deploy-lines.js';
-import { expectAnswering } from '../checks/expect-machines.js';
-import { removeLeftovers } from './sweep.js';
+import { admit, withLocks } from '../../operations/entry/enter.js';
+import { refuseOwnStack } from '../../operations/checks/stack-kind.js';
+import { settingsForDestroy } from '../../operations/deploy/destroy-settings.js';
+import { catchUpForDestroy } from './catch-up.js';
+import { noteIn, progressIn } from '../../operations/deploy/deploy-lines.js';
+import { expectAnswering } from '../../operations/checks/expect-machines.js';
+import { removeLeftovers } from '../../operations/deploy/sweep.js';
 import { whyUnreachable } from '../../access/engines.js';
-import { objectsOf, type RemovedObject } from '../shared/labelled-objects.js';
+import { objectsOf, type RemovedObject } from '../../operations/shared/labelled-objects.js';
+import { initialize } from '../saved-plan.js';
+import { deployedOnLostMachines, synthesizeStandalone } from './built-in-app.js';
+import { openTerraformLog, type TerraformLog } from './terraform-log.js';
 
 export interface DestroyOptions {
   /** Confirms the removal of the objects found. @default - no confirmation is needed */
@@ -41,7 +44,8 @@ export async function destroyCluster(
   { confirmed, progress }: DestroyOptions,
 ): Promise<readonly RemovedObject[] | undefined> {
   const settings = settingsForDestroy(declared);
-  const program = await findTerraform($);
+  // before the question, which would otherwise be asked in vain
+  await findTerraform($);
   const docker = openDocker();
   await expectAnswering(settings.prefix, docker);
   const before = await objectsOf(settings.prefix, docker);
@@ -52,13 +56,11 @@ export async function destroyCluster(
   await refuseWhileAttached(settings.prefix, docker);
   if (confirmed !== undefined && !(await confirmed(before))) return undefined;
   const what = commandName('destroy');
-  const removal = async () =>
-    remove(settings, before, { program, progress, docker, isConfirmed: confirmed !== undefined });
+  const removal = async () => remove(settings, before, { progress, docker, isConfirmed: confirmed !== undefined });
   return withLocks({ prefix: settings.prefix, what, docker }, () => removal);
 }
 
 interface RemovalTools {
-  readonly program: string;
   readonly progress: Progress;
   /** Opened before the destroy, which forgets the machines. */
   readonly docker: Docker;
@@ -68,7 +70,7 @@ interface RemovalTools {
 async function remove(
   given: ClusterSettings,
   before: readonly RemovedObject[],
-  { program, progress, docker, isConfirmed }: RemovalTools,
+  { progress, docker, isConfirmed }: RemovalTools,
 ): Promise<readonly RemovedObject[]> {
   await expectOwnStates(given.prefix);
   const settings = await catchUpForDestroy(given, { docker, report: progressReport(progress) }, { isConfirmed });
@@ -80,7 +82,8 @@ async function remove(
     const detail = progressIn(line);
     if (detail !== undefined) progress.detail(detail);
   };
-  const { status, interruptedBy, cause, log } = await runStacks('destroy', settings, program, output);
+  const log = openTerraformLog(settings.prefix, output);
+  const { status, interruptedBy, cause } = await runDestroy(settings, log);
   let left = await objectsOf(settings.prefix, docker);
   const rest = left.length === 0 ? 'nothing is left in Docker' : `still there: ${listed(left)}`;
   if (status !== 0 && interruptedBy !== undefined) {
@@ -91,7 +94,7 @@ async function remove(
   }
   if (status !== 0) {
     const why = (await whyUnreachable(docker)) ?? cause;
-    throw new UserError(`${why}\n${rest}; run it again. The full Terraform output is in ${log}`);
+    throw new UserError(`${why}\n${rest}; run it again. The full Terraform output is in ${log.path}`);
   }
   if (left.length > 0 && unfinished) {
     await removeLeftovers(await findUnmanaged(settings.prefix, docker), ['container', 'volume', 'network'], docker);
@@ -113,4 +116,19 @@ async function remove(
   forgetRecord(settings.prefix);
   removePrivateFile(stalePath(statePath(projectDirectory, settings.prefix)));
   return before;
+}
+
+/** No saved plan: the hooks tell a destroy from a shrink by Terraform's command line (decision 0005). */
+async function runDestroy(settings: ClusterSettings, log: TerraformLog): ReturnType<TerraformLog['run']> {
+  // the stack reads the settings again, and a destroy may have left this one out
+  const variables = { PGRAFT_PROTECT_DATA: String(settings.protectData) };
+  const stack = await synthesizeStandalone(settings, { writes: true, variables });
+  await initialize(stack);
+  const lost = await deployedOnLostMachines(settings);
+  if (lost.length > 0) {
+    // a destroy ignores `removed` blocks, and would ask the machine
+    const forgotten = await log.run(['state', 'rm', ...lost], stack);
+    if (forgotten.interruptedBy !== undefined || forgotten.status !== 0) return { ...forgotten, status: 1 };
+  }
+  return log.run(['destroy', '-auto-approve', '-input=false', '-no-color'], stack);
 }

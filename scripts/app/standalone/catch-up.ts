@@ -6,49 +6,58 @@ import { UnreachableError } from '../../access/docker-errors.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import { systemClock } from '../../lib/clock.js';
-import { isRefusal, UserError } from '../../lib/errors.js';
+import { isRefusal, unlessRefusal, UserError } from '../../lib/errors.js';
 import { findUnmanaged } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
+import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { expectOwnStates } from '../../state/terraform-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import { withLocks } from '../entry/enter.js';
-import { takeRemembered } from './remembered-settings.js';
-import { isNewToFolder, readStanding, type Standing } from './standing.js';
-import type { Tools } from '../shared/tools.js';
+import { withLocks } from '../../operations/entry/enter.js';
+import { takeRemembered } from '../../operations/adoption/remembered-settings.js';
+import { isNewToFolder, readStanding, type Standing } from '../../operations/adoption/standing.js';
+import type { Tools } from '../../operations/shared/tools.js';
 
 /** Milliseconds for servers that were started to report their members. */
 const startDeadline = 60_000;
+
+export interface CaughtUp {
+  /** As they are now. */
+  readonly settings: ClusterSettings;
+  /** This folder has deployed last, and that deploy has made containers which its state lacks. */
+  readonly lags: boolean;
+  /** Another folder has deployed the cluster, and this one had no state of it. */
+  readonly isNewHere: boolean;
+}
 
 /**
  * The caller holds the lock.
  *
  * @param startsServers whether stopped servers may be started, in order to be asked
- * @returns the settings as they are now, whether this folder has deployed last, and whether it had no state of the cluster
  * @throws UserError when the state is another cluster's, or lacks objects of this one and cannot be rebuilt
  */
 export async function catchUpForDeploy(
   given: ClusterSettings,
   tools: Tools,
   { startsServers = false } = {},
-): Promise<{ settings: ClusterSettings; isLast: boolean; isNewHere: boolean }> {
+): Promise<CaughtUp> {
   const { prefix } = given;
   const standing = await compare(prefix, tools);
   const settings = withRemembered(given, standing, tools);
   const { kind, isNewHere } = standing;
-  if (kind !== 'behind') return { settings, isLast: kind === 'last', isNewHere };
+  if (kind !== 'behind') return { settings, lags: await isLagging(prefix, standing, tools), isNewHere };
   if (isNewHere)
     tools.report.note(
       `another ${projectNoun} has deployed cluster ${prefix}; a deploy gives it the settings of this one. For a second cluster, set PGRAFT_PREFIX`,
     );
   try {
     if (startsServers) await startServers(settings, tools);
-    return { settings: await rebuild(settings, standing, tools), isLast: false, isNewHere };
+    return { settings: await rebuild(settings, standing, tools), lags: false, isNewHere };
   } catch (error) {
     // a state that has every object still works, and this deploy may be what brings the servers back
     if (!isRefusal(error)) throw error;
     if ((await findUnmanaged(prefix, tools.docker)).length > 0) throw new NotRebuiltError(notRebuilt(prefix, error));
     tools.report.note(`warning: ${notRebuilt(prefix, error)}`);
-    return { settings, isLast: false, isNewHere };
+    return { settings, lags: false, isNewHere };
   }
 }
 
@@ -66,7 +75,7 @@ export async function catchUpForDestroy(
 ): Promise<ClusterSettings> {
   const { prefix } = given;
   // a state that has every object removes them all, however old it is
-  if (!(await findUnmanaged(prefix, tools.docker)).some(({ kind }) => kind === 'container')) return given;
+  if (!(await lacksContainers(prefix, tools))) return given;
   const standing = await compare(prefix, tools);
   if (standing.kind !== 'behind') return given;
   if (standing.isNewHere && !isConfirmed)
@@ -77,19 +86,32 @@ export async function catchUpForDestroy(
   return orWarning(settings, tools, async () => rebuild(settings, standing, tools));
 }
 
-/** Takes the locks only to rebuild the state. A plan is made even without Docker. @returns the settings as they are now */
-export async function catchUpForPlan(given: ClusterSettings, tools: Tools): Promise<ClusterSettings> {
+/** Takes the locks only to rebuild the state. A plan is made even without Docker. */
+export async function catchUpForPlan(given: ClusterSettings, tools: Tools): Promise<Omit<CaughtUp, 'isNewHere'>> {
   const { prefix } = given;
   const standing = await compare(prefix, tools).catch((error: unknown) => {
     if (!(error instanceof UnreachableError)) throw error;
   });
-  if (standing === undefined) return given;
+  if (standing === undefined) return { settings: given, lags: false };
   const settings = withRemembered(given, standing, tools);
-  if (standing.kind !== 'behind') return settings;
+  if (standing.kind !== 'behind') {
+    // a silent machine is the review's to report
+    return { settings, lags: (await isLagging(prefix, standing, tools).catch(unlessRefusal)) === true };
+  }
   const what = commandName('plan');
   // compared again, since a deploy may have ended in between
   const locked = async () => (await catchUpForDeploy(settings, tools)).settings;
-  return orWarning(settings, tools, async () => withLocks({ prefix, what, docker: tools.docker }, () => locked));
+  const rebuilt = async () => withLocks({ prefix, what, docker: tools.docker }, () => locked);
+  return { settings: await orWarning(settings, tools, rebuilt), lags: false };
+}
+
+/** Until the cluster has formed, Guard removes what a killed deploy has left. */
+async function isLagging(prefix: string, { kind }: Standing, tools: Tools): Promise<boolean> {
+  return kind === 'last' && !isFirstDeployUnfinished(prefix) && lacksContainers(prefix, tools);
+}
+
+async function lacksContainers(prefix: string, { docker }: Tools): Promise<boolean> {
+  return (await findUnmanaged(prefix, docker)).some(({ kind }) => kind === 'container');
 }
 
 async function compare(prefix: string, { docker }: Tools): Promise<Standing & { readonly isNewHere: boolean }> {

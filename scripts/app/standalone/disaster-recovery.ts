@@ -9,16 +9,16 @@ import { changeRecord, isDeployUnfinished } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Progress } from '../../lib/progress.js';
-import { exactTime, type RecoveryTarget } from '../backups/recovery-target.js';
+import { exactTime, type RecoveryTarget } from '../../operations/backups/recovery-target.js';
 import { progressReport } from '../../lib/report.js';
 import { openDocker } from '../../access/docker.js';
 import type { ClusterView } from '../../access/view.js';
 import { startCluster, type StartOptions } from './start.js';
-import { findData } from '../backups/find-data.js';
-import { forgetLostCluster } from '../backups/pending-restore.js';
-import { findSource } from '../backups/restore-source.js';
-import { buildServer, expectRestorable } from '../backups/restore.js';
-import { admit, refuseWhileChanging } from '../entry/enter.js';
+import { findData } from '../../operations/backups/find-data.js';
+import { forgetLostCluster } from '../../operations/backups/pending-restore.js';
+import { findSource } from '../../operations/backups/restore-source.js';
+import { buildServer, expectRestorable } from '../../operations/backups/restore.js';
+import { admit, refuseWhileChanging } from '../../operations/entry/enter.js';
 
 /** @throws UserError, before anything is created if the cluster has data or the backup is not there; InterruptedError */
 export async function recoverFromDisaster(

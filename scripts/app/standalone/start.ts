@@ -1,0 +1,177 @@
+/** Brings a standalone cluster from any state to a healthy one, for start, deploy, restore and pgraft_cluster --init. */
+import { commandName } from '../../../base/commands.mjs';
+import { catalogOf } from '../../../cluster/catalog.js';
+import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
+import { hookCluster } from '../../../cluster/container-definition.js';
+import { fileProblems } from '../../../cluster/declared-packages.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { hookAddress } from '../../../cluster/hooks.js';
+import { imageTag } from '../../../cluster/image-tag.js';
+import { doubtsOf } from '../../../cluster/settings/doubts.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
+import { clusterTopology } from '../../../cluster/topology.js';
+import { containersOf, openDocker } from '../../access/docker.js';
+import { refreshSecrets } from '../../access/recover-secrets.js';
+import type { ClusterView } from '../../access/view.js';
+import { isRefusal, UserError } from '../../lib/errors.js';
+import { once } from '../../lib/once.js';
+import { seemsStandalone } from '../../lib/own-stack.js';
+import { programDirectory, projectDirectory } from '../../lib/paths.js';
+import type { Report } from '../../lib/report.js';
+import { $ } from '../../lib/shell.js';
+import { findTerraform } from '../../lib/terraform.js';
+import { expectAnswering, expectFitMachines, expectMarkedMayGo } from '../../operations/checks/expect-machines.js';
+import { beginReview } from '../../operations/checks/plan-review.js';
+import { startStopped } from '../../operations/deploy/start-stopped.js';
+import { removeLeftovers } from '../../operations/deploy/sweep.js';
+import { prepareAndEnter, refuseWhileChanging } from '../../operations/entry/enter.js';
+import { rebuildDeployedImage } from '../../operations/machines/build-image.js';
+import { reconcileAll } from '../../operations/reconcile/reconcile.js';
+import type { Review } from '../../plan/review.js';
+import { findShortages } from '../../preflight/capacity.js';
+import { findObstacles, findUnmanaged } from '../../preflight/guards.js';
+import { isDeployUnfinished, isFirstDeployUnfinished } from '../../state/deploy-record.js';
+import { deploy } from '../deploy.js';
+import { applyStandalone } from './apply.js';
+import { synthesizeStandalone } from './built-in-app.js';
+import { catchUpForDeploy, type CaughtUp } from './catch-up.js';
+
+/** A change that is planned, and not applied yet. */
+export interface PlannedChange extends Pick<CaughtUp, 'settings' | 'isNewHere'> {
+  readonly review: () => Promise<Review>;
+}
+
+export interface StartOptions {
+  readonly report: Report;
+  /** Called after the preflight checks have passed, before anything is created. */
+  readonly beforeDeploy?: () => void;
+  /** Called when stopped servers run again and the plan is saved. Throws to stop there. */
+  readonly confirm?: (change: PlannedChange) => Promise<void>;
+  /** `confirm` always asks for the review, which checks the machines too. @default false */
+  readonly isReviewed?: boolean;
+  /** The data is from a backup, which has no slots. Their loss is then no failure. @default false */
+  readonly isRestored?: boolean;
+  /** Receives each line that Terraform prints. */
+  readonly output: (line: string) => void;
+}
+
+/**
+ * Creates what is missing, starts stopped containers, and waits until npm run status would call the cluster healthy.
+ * It holds the cluster's locks from before the plan to the end.
+ *
+ * @throws UserError when a preflight check fails (nothing was created) or a later step fails; InterruptedError
+ */
+export async function startCluster(given: ClusterSettings, options: StartOptions): Promise<ClusterView> {
+  const { prefix } = given;
+  const { report } = options;
+  refuseWhileChanging(prefix);
+  // the warnings of this stack's synthesis are printed only by the cdktf CLI
+  for (const doubt of doubtsOf(given)) report.note(`warning: ${doubt}`);
+  await checkHosts(given, options);
+  return prepareAndEnter('start', { prefix, what: commandName('start') }, async () => {
+    const caughtUp = await catchUpForDeploy(given, { docker: openDocker(), report }, { startsServers: true });
+    const checkRoom = once(async () => {
+      await preflight(caughtUp.settings, report);
+      options.beforeDeploy?.();
+    });
+    // before the checkout's lock, so that a first start which is refused leaves no directory
+    if (!seemsStandalone(prefix)) await checkRoom();
+    return async () => deployStandalone(caughtUp, checkRoom, options);
+  });
+}
+
+/** The caller holds both locks. */
+async function deployStandalone(
+  { settings, lags, isNewHere }: CaughtUp,
+  checkRoom: () => Promise<void>,
+  { report, confirm, isReviewed = false, isRestored, output }: StartOptions,
+): Promise<ClusterView> {
+  const { prefix, dockerProvider } = settings;
+  const [cluster, docker] = [clusterOf(settings), openDocker()];
+  const pendingReview = once(async () => Promise.resolve(beginReview(settings)));
+  const wakeServers = async () => {
+    const objects = await docker.objects(prefix);
+    // a port that is taken would fail their start in Docker's words
+    if (!lags && containersOf(objects).some(({ status }) => status !== 'running')) await checkRoom();
+    await startStopped(objects, docker, report);
+    await rebuildDeployedImage(cluster, { docker, report });
+  };
+  const askServers = async () => {
+    await refreshSecrets(docker, prefix);
+    await expectMarkedMayGo(settings, docker);
+    if (isReviewed) await pendingReview();
+  };
+  // these run while Terraform plans, and must not outlast the locks
+  let checks: Promise<unknown> = Promise.resolve();
+  return deploy({
+    async prepare() {
+      const [stack] = await allEnded([synthesizeStandalone(settings, { writes: true }), wakeServers()]);
+      // what a killed deploy has left is an obstacle until the state has it
+      checks = allEnded([lags ? Promise.resolve() : checkRoom(), askServers()]);
+      checks.catch(() => undefined);
+      return { ...stack, replace: joinOfRestore(prefix), isWhole: !lags, note: report.note.bind(report) };
+    },
+    async approve(plan) {
+      await checks;
+      await checkRoom();
+      const review = async () => (await pendingReview()).review({ json: await plan.json(), isBlind: plan.isBlind });
+      await confirm?.({ settings, isNewHere, review });
+      return plan;
+    },
+    apply: async (plan) => applyStandalone(plan, cluster, output),
+    finish: async () => reconcileAll({ cluster, catalog: catalogOf(settings) }, { report, dockerProvider, isRestored }),
+  }).catch(async (error: unknown) => {
+    // the refusal of a check says more than Terraform's error for the same cause
+    await (isRefusal(error) ? checks : checks.catch(() => undefined));
+    throw error;
+  });
+}
+
+/** Like Promise.all(), but it leaves nothing running when it throws. */
+async function allEnded<T extends readonly Promise<unknown>[] | []>(work: T) {
+  await Promise.allSettled(work);
+  return Promise.all(work);
+}
+
+/** Join restores the data, and a state that has outlived the volumes says that it has run. So it has to be replaced. */
+function joinOfRestore(prefix: string): string | undefined {
+  return readRecord(recordPath(projectDirectory, prefix)).restore && hookAddress('join');
+}
+
+function clusterOf(settings: ClusterSettings): HookCluster {
+  return hookCluster(settings, imageTag(programDirectory, settings));
+}
+
+async function checkHosts(settings: ClusterSettings, { report, isReviewed = false }: StartOptions): Promise<void> {
+  const { prefix, hosts } = settings;
+  if (hosts === undefined) return;
+  // the review checks them, but a new cluster's preflight comes before it
+  if (isReviewed && seemsStandalone(prefix)) return expectAnswering(prefix, openDocker());
+  const remarks = await report.step('the machines answer, and reach each other', async () => {
+    await expectAnswering(prefix, openDocker());
+    return expectFitMachines(clusterOf(settings), openDocker());
+  });
+  for (const remark of remarks) report.note(`warning: ${remark}`);
+}
+
+/** Creates nothing, not even the directory of the lock. */
+async function preflight(settings: ClusterSettings, report: Report): Promise<void> {
+  const { prefix } = settings;
+  const docker = openDocker();
+  const topology = clusterTopology(settings);
+  const { server } = clusterOf(settings);
+  await report.step('ports and names are free, memory and disk suffice', async () => {
+    // after a killed first deploy the Guard hook cleans up, under Terraform's lock
+    const sweepComes = isFirstDeployUnfinished(prefix);
+    // nothing proves that a new machine's network is this state's, so it cannot be added to the state
+    if (isDeployUnfinished(prefix) && !sweepComes)
+      await removeLeftovers(await findUnmanaged(prefix, docker), ['network'], docker);
+    const [, ...found] = await Promise.all([
+      findTerraform($),
+      findObstacles(topology, docker, { sweepComes }),
+      findShortages(topology, server, docker),
+    ]);
+    const obstacles = [...fileProblems(server.packageFiles), ...found.flat()];
+    if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
+  });
+}

@@ -1,0 +1,39 @@
+/** Starts the stopped containers of a cluster. */
+import { commandName } from '../../../base/commands.mjs';
+import { engineFix } from '../../access/docker-errors.js';
+import { containersOf, type ClusterObjects, type Docker } from '../../access/docker.js';
+import { dockerOn } from '../../access/engine.js';
+import { onTheirEngines } from '../../access/engines.js';
+import { UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { required } from '../../lib/shell.js';
+
+/** Terraform would recreate a stopped container because it publishes no ports (provider/README.md). */
+export async function startStopped(objects: ClusterObjects, docker: Docker, report: Report): Promise<void> {
+  const containers = containersOf(objects);
+  const paused = containers.filter(({ status }) => status === 'paused').map(({ container }) => container);
+  if (paused.length > 0) {
+    const commands = await onTheirEngines(docker, paused, String, async (engine, own) =>
+      Promise.resolve(`${dockerOn(engine)} unpause ${own.join(' ')}`),
+    );
+    throw new UserError(
+      `${paused.join(', ')}: paused in Docker, and this command does not unpause containers; run ${commands.join(' && ')}, then ${commandName('start')}`,
+    );
+  }
+  // a container that never started is left for Terraform to recreate, possibly with other settings
+  const stopped = containers.filter(({ status }) => status === 'exited');
+  const stranded = stopped.filter(({ lostNetwork }) => lostNetwork).map(({ container }) => container);
+  if (stranded.length > 0) {
+    // Terraform recreates them with their volumes
+    await report.step(
+      `their network is gone, so they are recreated with their data: ${stranded.join(', ')}`,
+      async () =>
+        onTheirEngines(docker, stranded, String, async (engine, own) =>
+          required(await engine.remove('container', own), 'docker container rm', engineFix),
+        ),
+    );
+  }
+  const names = stopped.map(({ container }) => container).filter((container) => !stranded.includes(container));
+  if (names.length === 0) return;
+  await report.step(`started again: ${names.join(', ')}`, async () => docker.start(names));
+}
