@@ -3,19 +3,19 @@ import { projectNoun } from '../../../base/commands.mjs';
 import { catalogOf } from '../../../cluster/catalog.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { imageTag } from '../../../cluster/image-tag.js';
-import { statePath } from '../../../cluster/state-path.js';
-import { readTextFile } from '../../../base/text-file.mjs';
 import { openDocker } from '../../access/docker.js';
 import { ifMajority } from '../../access/server-records.js';
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
-import { programDirectory, projectDirectory } from '../../lib/paths.js';
+import { seemsStandalone } from '../../lib/own-stack.js';
+import { programDirectory } from '../../lib/paths.js';
 import type { Progress } from '../../lib/progress.js';
 import { ask } from '../../lib/question.js';
 import { knownSecrets } from '../../state/secrets.js';
 import { reviewText } from '../../plan/markdown.js';
 import { withoutSecrets } from '../../plan/redact.js';
 import { isDeclaredDifferently } from '../../plan/state.js';
+import { readPlan } from '../../plan/terraform-plan.js';
 import { readRemovedRoles } from '../../operations/shared/removed-roles.js';
 import type { PlannedChange } from './start.js';
 
@@ -29,14 +29,8 @@ const stays = 'nothing was deployed';
 export async function confirmChange(change: PlannedChange, progress: Progress): Promise<void> {
   const { settings, isNewHere } = change;
   const { prefix } = settings;
-  const state = readTextFile(statePath(projectDirectory, prefix));
-  if (state === undefined || isFirstDeployUnfinished(prefix)) return;
-  const cluster = hookCluster(settings, imageTag(programDirectory, settings));
-  if (!isNewHere && !isDeclaredDifferently(state, cluster, settings)) {
-    // after a failed deploy, only the servers know which roles it has declared
-    const removed = await ifMajority(readRemovedRoles(prefix, openDocker(), catalogOf(settings)));
-    if (removed === undefined || removed.length === 0) return;
-  }
+  if (!seemsStandalone(prefix) || isFirstDeployUnfinished(prefix)) return;
+  if (!isNewHere && !(await isEdited(change))) return;
   progress.working('The change is reviewed');
   const review = await change.review();
   if (review.level === 'none' || (review.level === 'safe' && !isNewHere)) return;
@@ -50,4 +44,18 @@ export async function confirmChange(change: PlannedChange, progress: Progress): 
   throw new UserError(
     `${stays}. If the review shows a change that you did not intend, the last deploy may have had a PGRAFT_ variable that this shell lacks; put that setting into the context of cdktf.json`,
   );
+}
+
+/** False if the deploy only repairs what the last one has declared, or is refused anyway. */
+async function isEdited({ settings, plan }: PlannedChange): Promise<boolean> {
+  const catalog = catalogOf(settings);
+  if (!plan.isEmpty || (catalog?.drop.length ?? 0) > 0) {
+    const planned = readPlan(await plan.json());
+    if (planned.loss !== undefined) return false;
+    const cluster = hookCluster(settings, imageTag(programDirectory, settings));
+    if (isDeclaredDifferently(planned, { cluster, catalog })) return true;
+  }
+  // after a failed deploy, only the servers know which roles it has declared
+  const removed = await ifMajority(readRemovedRoles(settings.prefix, openDocker(), catalog));
+  return removed !== undefined && removed.length > 0;
 }

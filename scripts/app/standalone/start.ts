@@ -32,12 +32,14 @@ import { findShortages } from '../../preflight/capacity.js';
 import { findObstacles, findUnmanaged } from '../../preflight/guards.js';
 import { isDeployUnfinished, isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { deploy } from '../deploy.js';
+import type { SavedPlan } from '../saved-plan.js';
 import { applyStandalone } from './apply.js';
 import { synthesizeStandalone } from './built-in-app.js';
 import { catchUpForDeploy, type CaughtUp } from './catch-up.js';
 
 /** A change that is planned, and not applied yet. */
 export interface PlannedChange extends Pick<CaughtUp, 'settings' | 'isNewHere'> {
+  readonly plan: SavedPlan;
   readonly review: () => Promise<Review>;
 }
 
@@ -115,7 +117,7 @@ async function deployStandalone(
       await checks;
       await checkRoom();
       const review = async () => (await pendingReview()).review({ json: await plan.json(), isBlind: plan.isBlind });
-      await confirm?.({ settings, isNewHere, review });
+      await confirm?.({ settings, isNewHere, plan, review });
       return plan;
     },
     apply: async (plan) => applyStandalone(plan, cluster, output),

@@ -1,35 +1,30 @@
 import { describe, expect, it } from 'vitest';
-import { catalogOf, encodeCatalog } from '../../../../cluster/catalog.js';
-import { hookCluster, trialHash } from '../../../../cluster/container-definition.js';
+import { catalogOf } from '../../../../cluster/catalog.js';
+import { hookCluster } from '../../../../cluster/container-definition.js';
+import { declarationHash } from '../../../../cluster/declaration.js';
 import { parseSettings } from '../../../../cluster/settings/sources.js';
 import { isDeclaredDifferently } from '../../../../scripts/plan/state.js';
+import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
 
 const context = { nodes: 1, memory: 512, backup: true, pooler: true, exporter: true, protectData: true };
-const declared = (changes: object) => {
+const hosts = { nodes: undefined, backup: false, hosts: { 1: { ssh: 'root@db1', address: '10.0.0.1' } } };
+
+function declared(changes: object) {
   const settings = parseSettings({ context: { ...context, ...changes } });
-  return [hookCluster(settings, 'image'), settings] as const;
-};
+  return { cluster: hookCluster(settings, 'image'), catalog: catalogOf(settings) };
+}
 
-const [cluster] = declared({});
-const resource = (type: string, name: string, attributes: object) => ({ type, name, instances: [{ attributes }] });
-const hook = (name: string, value: object) =>
-  resource('terraform_data', name, { input: { value }, triggers_replace: { value } });
-const port = (external?: number) => ({ external, ip: '127.0.0.1' });
-const resources = [
-  hook('join', { nodes: '1', settings: cluster.reloadable, backup: JSON.stringify(cluster.backup) }),
-  hook('trial1', { settings: trialHash(cluster) }),
-  hook('protect', { protected: 'yes' }),
-  resource('docker_volume', 'primary_data', {}),
-  resource('docker_container', 'primary', { labels: [{ label: 'pgraft.definition', value: cluster.definitions[1] }] }),
-  resource('docker_container', 'rw', { ports: [6432, 6777].map(port), env: ['PGRAFT_POOL_SIZE=20'] }),
-  resource('docker_container', 'exporter', { ports: [port(cluster.exporter?.port)] }),
-];
-const state = JSON.stringify({ resources });
+/** A plan after a deploy of `changes`. It replaces Version, as for a container that is gone. */
+function planAfter(changes: object | undefined, reason?: string, others: readonly object[] = []) {
+  const before = changes && { triggers_replace: { declaration: declarationHash(declared(changes)) } };
+  const change = { actions: ['delete', 'create'], before: before ?? null, after: {}, after_unknown: {} };
+  const version = { address: 'terraform_data.version', type: 'terraform_data', name: 'version', action_reason: reason };
+  return readPlan(JSON.stringify({ format_version: '1.2', resource_changes: [{ ...version, change }, ...others] }));
+}
 
-describe('the quick comparison with the state', () => {
-  it('finds nothing in the same settings, or before the first deploy', () => {
-    for (const text of [state, '', '{"resources": []}'])
-      expect(isDeclaredDifferently(text, ...declared({}))).toBe(false);
+describe('the comparison with the state', () => {
+  it('finds nothing in the same settings', () => {
+    expect(isDeclaredDifferently(planAfter({}), declared({}))).toBe(false);
   });
 
   it.each([
@@ -40,7 +35,6 @@ describe('the quick comparison with the state', () => {
     { backup: false },
     { backup: { days: 1 } },
     { pooler: false },
-    { pooler: { connections: 5 } },
     { pooler: { sessionPort: 6000 } },
     { exporter: false },
     { protectData: false },
@@ -48,24 +42,30 @@ describe('the quick comparison with the state', () => {
     { roles: { shop: {} } },
     { dropDatabases: ['shop'] },
   ])('finds %j', (changes) => {
-    expect(isDeclaredDifferently(state, ...declared(changes))).toBe(true);
+    expect(isDeclaredDifferently(planAfter({}), declared(changes))).toBe(true);
   });
 
   it("finds another address of the poolers or the exporter, which with hosts is no server's", () => {
-    expect(isDeclaredDifferently(state.replace('127.0.0.1', '0.0.0.0'), ...declared({}))).toBe(true);
+    expect(isDeclaredDifferently(planAfter(hosts), declared({ ...hosts, bindAddress: '0.0.0.0' }))).toBe(true);
+  });
+
+  it('finds another size of the pools, but nothing in a pooler that is gone or is replaced as it was', () => {
+    const sized = (size: number) => ({ env: ['PATH=/bin', `PGRAFT_POOL_SIZE=${size}`] });
+    const isDifferent = (before: object | null) => {
+      const change = { actions: ['delete', 'create'], before, after: sized(20), after_unknown: {} };
+      const pooler = { address: 'docker_container.rw', type: 'docker_container', name: 'rw', change };
+      return isDeclaredDifferently(planAfter({}, undefined, [pooler]), declared({}));
+    };
+    expect([sized(5), sized(20), null].map(isDifferent)).toEqual([true, false, false]);
   });
 
   it('finds nothing in deployed roles, but in a database to drop', () => {
-    const isDifferent = (changes: object) => {
-      const [cluster, settings] = declared(changes);
-      const catalog = hook('catalog', { declared: encodeCatalog(catalogOf(settings) ?? expect.unreachable()) });
-      return isDeclaredDifferently(JSON.stringify({ resources: [...resources, catalog] }), cluster, settings);
-    };
+    const isDifferent = (changes: object) => isDeclaredDifferently(planAfter(changes), declared(changes));
     expect([{ roles: { shop: {} } }, { dropDatabases: ['shop'] }].map(isDifferent)).toEqual([false, true]);
   });
 
-  it('leaves it to a plan after a failed deploy, and if the state cannot be read', () => {
-    for (const text of [JSON.stringify({ resources: resources.slice(1) }), '{"resour'])
-      expect(isDeclaredDifferently(text, ...declared({}))).toBe(true);
+  it('leaves it to the review after a failed deploy', () => {
+    for (const plan of [planAfter(undefined), planAfter({}, 'replace_because_tainted')])
+      expect(isDeclaredDifferently(plan, declared({}))).toBe(true);
   });
 });
