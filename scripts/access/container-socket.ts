@@ -1,6 +1,7 @@
 /** Connects to a Unix socket inside a container, where PostgreSQL's superuser and PgBouncer's console need no password. */
 import { Duplex } from 'node:stream';
 import { portsInside } from '../../cluster/endpoints.js';
+import { collectErrors } from '../lib/child-errors.js';
 import type { Engine } from './engine.js';
 
 const socketStem = '/var/run/postgresql/.s.PGSQL.';
@@ -40,11 +41,10 @@ export function streamInto(container: string, engine: Engine, socket?: string): 
   ];
   const child = engine.spawn(['exec', '--interactive', container, ...perl]);
   const stream = Duplex.from({ writable: child.stdin, readable: child.stdout });
-  const stderr: string[] = [];
-  child.stderr.setEncoding('utf8').on('data', (text: string) => stderr.push(text));
+  const errors = collectErrors(child);
   child.once('error', (error) => stream.destroy(error));
   child.once('close', (status) => {
-    stream.destroy(status === 0 ? undefined : new Error(`docker exec ${container}: ${stderr.join('').trim()}`));
+    stream.destroy(status === 0 ? undefined : new Error(`docker exec ${container}: ${errors()}`));
   });
   stream.once('close', () => child.kill());
   // The other net.Socket methods that pg calls.

@@ -1,6 +1,7 @@
 /** PostgreSQL's client programs, run inside a server's container. The temporary server has no other way in. */
 import { asOptions, sessionSettings, superuserSettings } from '../../cluster/session-settings.js';
 import type { Engine } from './engine.js';
+import { collectErrors } from '../lib/child-errors.js';
 import { waitForExit } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
 
@@ -26,8 +27,6 @@ export interface Program {
 
 /** Milliseconds. A dump or a count reads a whole database. */
 const deadline = 86_400_000;
-/** How much of the end of a program's standard error is kept. */
-const errorCharacters = 20_000;
 const formats = ['TimeZone', 'DateStyle', 'IntervalStyle', 'lc_monetary', 'extra_float_digits', 'bytea_output'];
 
 export const psql = ['psql', '-XAtq', '--set', 'ON_ERROR_STOP=1'];
@@ -104,9 +103,8 @@ export async function pipePrograms(from: Program, input: string, to: Program): P
 
 function startProgram(program: Program) {
   const child = program.session.engine.spawn(execArguments(program), { detached: true });
-  let errors = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (errors = (errors + text).slice(-errorCharacters)));
+  const errors = collectErrors(child);
   // a program that fails stops reading, and tells why itself
   child.stdin.on('error', () => undefined);
-  return { child, ended: waitForExit(child).then((status) => ({ ok: status === 0, errors: errors.trim() })) };
+  return { child, ended: waitForExit(child).then((status) => ({ ok: status === 0, errors: errors() })) };
 }

@@ -1,12 +1,11 @@
 /** Tries the published ports of the poolers and the exporter as their clients do. A running container proves nothing. */
-import { get, type IncomingMessage } from 'node:http';
 import { addAbortSignal } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { portsInside, type Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
 import { deadlineOn, type Engine } from './engine.js';
+import { httpGet } from './http-get.js';
 import { compiledWordings } from './image/compiled-wordings.js';
 import { logInAt } from './sql.js';
 
@@ -90,16 +89,12 @@ export async function whyNoMetrics(
   deadline: number,
 ): Promise<string | undefined> {
   const path = server === undefined ? '/metrics' : `/probe?target=${server}`;
-  const request = get({ ...endpoint, path, createConnection: () => engine.connect(endpoint) });
-  const answer = new Promise<IncomingMessage>((resolve, reject) => request.on('response', resolve).on('error', reject));
-  const whole = answer.then(async (response) => ({ status: response.statusCode, body: await text(response) }));
+  const request = { path, what: 'the exporter', deadline: deadlineOn(engine, deadline) };
   try {
-    const { status, body } = await within(deadlineOn(engine, deadline), 'the exporter', whole);
+    const { status, body } = await httpGet(engine, endpoint, request);
     if (status !== 200) return `${path} is answered with status ${status}`;
     return server === undefined || /^pg_up 1$/m.test(body) ? undefined : `it cannot log in to ${server}`;
   } catch (error) {
     return messageOf(error);
-  } finally {
-    request.destroy();
   }
 }

@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Machine } from '../../cluster/hosts.js';
+import { collectErrors } from '../lib/child-errors.js';
 import { codeOf, messageOf, orUndefined } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { isCrowded, loginSetupFor, type LoginSetup } from './ssh-command.js';
@@ -130,14 +131,13 @@ async function logIn(directory: string, link: string, setup: LoginSetup): Promis
 }
 
 async function loggedIn(child: ChildProcessWithoutNullStreams, { deadline }: LoginSetup): Promise<void> {
-  let [output, errors] = ['', ''];
+  const errors = collectErrors(child);
+  let output = '';
   return new Promise((resolve, reject) => {
     const late = () => {
       reject(new Error(`the login took longer than ${deadline / 1000} s`));
     };
     const timer = setTimeout(late, deadline).unref();
-    // it reports each refused forward for as long as it runs
-    child.stderr.setEncoding('utf8').on('data', (text: string) => (errors = (errors + text).slice(-4096)));
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
       output += text;
       if (!output.includes(greeting)) return;
@@ -146,7 +146,7 @@ async function loggedIn(child: ChildProcessWithoutNullStreams, { deadline }: Log
     });
     child.once('error', reject).once('close', () => {
       clearTimeout(timer);
-      reject(new Error(errors.trim() || output.trim() || 'the session ended at once'));
+      reject(new Error(errors() || output.trim() || 'the session ended at once'));
     });
     child.stdin.write(`${greeting}\n`);
   });

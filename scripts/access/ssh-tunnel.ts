@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { machineName, type Machine } from '../../cluster/hosts.js';
+import { collectErrors } from '../lib/child-errors.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
 import { $, outcomeOf, type Outcome } from '../lib/shell.js';
@@ -147,11 +148,10 @@ function clientOptions({ directory }: Master): string[] {
 async function requestForward(master: Master, path: string, target: string): Promise<void> {
   const args = [...clientOptions(master), '-O', 'forward', '-L', `${path}:${target}`, '--', 'machine'];
   const child = spawn('ssh', args, { stdio: ['ignore', 'ignore', 'pipe'], detached: true });
-  let errors = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
+  const errors = collectErrors(child);
   const ended = new Promise((resolve, reject) => child.once('error', reject).once('close', resolve));
   try {
-    if ((await within(forwardDeadline, 'ssh', ended)) !== 0) throw new Error(errors);
+    if ((await within(forwardDeadline, 'ssh', ended)) !== 0) throw new Error(errors());
   } finally {
     child.kill();
   }

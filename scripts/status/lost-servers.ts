@@ -2,20 +2,14 @@
  * Servers that still answer at the address of a machine that is marked lost. After a recover they may be a second
  * cluster (safety.md R38). A silent address proves nothing, and is not mentioned.
  */
-import type { Duplex } from 'node:stream';
 import * as z from 'zod';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { machineName, withoutLost } from '../../cluster/hosts.js';
-import { within } from '../lib/clock.js';
 import type { ClusterObjects } from '../access/docker.js';
+import { httpGet, type Connector } from '../access/http-get.js';
 import type { ClusterView } from '../access/view.js';
 import { isHeard } from './machine-advice.js';
 import type { LostServer } from '../access/view-details.js';
-
-/** What is used of an Engine. */
-interface Connector {
-  connect(endpoint: Endpoint): Duplex;
-}
 
 /** Milliseconds. A dead machine takes all of it. */
 const deadline = 2_000;
@@ -52,19 +46,9 @@ export async function readLostServers(
 
 /** Undefined unless a server answers in time. */
 async function askHealth(engine: Connector, endpoint: Endpoint): Promise<z.infer<typeof schema> | undefined> {
-  const socket = engine.connect(endpoint);
-  const read = async () => {
-    let text = '';
-    socket.write('GET /liveness HTTP/1.0\r\n\r\n');
-    for await (const part of socket) {
-      text += String(part);
-      if (text.length > longestAnswer) break;
-    }
-    return schema.parse(JSON.parse(text.slice(text.indexOf('\r\n\r\n'))));
-  };
-  return within(deadline, 'the health check', read())
-    .catch(() => undefined)
-    .finally(() => socket.destroy());
+  return httpGet(engine, endpoint, { path: '/liveness', what: 'the health check', deadline, longest: longestAnswer })
+    .then(({ body }) => schema.parse(JSON.parse(body)))
+    .catch(() => undefined);
 }
 
 /** Pure. */

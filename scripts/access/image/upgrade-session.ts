@@ -2,6 +2,7 @@
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Docker } from '../docker.js';
+import { collectErrors } from '../../lib/child-errors.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import { relay } from './relay.js';
 
@@ -13,7 +14,7 @@ export class UpgradeSession {
   readonly #answers: AsyncIterator<string, undefined>;
   readonly #pings: NodeJS.Timeout;
   readonly #closed = new AbortController();
-  #errors = '';
+  readonly #errors: () => string;
 
   constructor(
     readonly container: string,
@@ -25,7 +26,7 @@ export class UpgradeSession {
     // the missing answer tells of both
     this.#child.on('error', () => undefined);
     this.#child.stdin.on('error', () => undefined);
-    this.#child.stderr.on('data', (part: Buffer) => (this.#errors += part.toString()));
+    this.#errors = collectErrors(this.#child);
     this.#answers = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
     this.#pings = setInterval(() => this.#child.stdin.write('ping\n'), pingInterval);
   }
@@ -35,7 +36,7 @@ export class UpgradeSession {
     this.#child.stdin.write(`${[step, ...words].join(' ')}\n`);
     const { value: answer } = await this.#answers.next();
     if (answer?.startsWith('ok') === true) return answer.slice('ok'.length).trim();
-    const lastError = this.#errors.trim().split('\n').at(-1)?.replace('pgraft-node: ', '');
+    const lastError = this.#errors().split('\n').at(-1)?.replace('pgraft-node: ', '');
     const cause = answer?.slice('failed'.length).trim() ?? (lastError || 'the connection to it has ended');
     throw new UserError(`${this.container}, step ${step}: ${cause}`);
   }

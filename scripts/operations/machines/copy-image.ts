@@ -4,6 +4,7 @@ import type { Readable, Writable } from 'node:stream';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import { localEngine } from '../../access/engines.js';
+import { collectErrors } from '../../lib/child-errors.js';
 import { waitForExit } from '../../lib/command.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import { sizeText } from '../../status/format.js';
@@ -92,8 +93,7 @@ const silently = 'docker ended with status';
 
 /** Undefined if it succeeds. */
 async function problemOf(child: ChildProcessWithoutNullStreams): Promise<string | undefined> {
-  let errors = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
+  const errors = collectErrors(child);
   const status = await waitForExit(child);
-  return status === 0 ? undefined : messageOf(errors) || `${silently} ${status}`;
+  return status === 0 ? undefined : messageOf(errors()) || `${silently} ${status}`;
 }

@@ -8,6 +8,7 @@ import { clusterLabel, nodeLabel } from '../../../cluster/topology.js';
 import { preferredOrLatest } from '../../access/server-volumes.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import type { Engine } from '../../access/engine.js';
+import { collectErrors } from '../../lib/child-errors.js';
 import { within } from '../../lib/clock.js';
 import { messageOf, orUndefined } from '../../lib/errors.js';
 
@@ -99,8 +100,8 @@ export async function take(
   ];
   // detached: docker would pass Ctrl-C on, while the operation still finishes its step
   const child = engine.spawn(args, { detached: true });
-  let errors = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
+  const errors = collectErrors(child);
+  let failure: string | undefined;
   child.stdin.on('error', () => undefined);
   const heartbeat = setInterval(() => child.stdin.write('\n'), deadlines.heartbeat);
   const ended = new Promise<void>((resolve) => {
@@ -109,7 +110,7 @@ export async function take(
       resolve();
     };
     child.once('close', end).once('error', (error) => {
-      errors += error.message;
+      failure = error.message;
       end();
     });
   });
@@ -123,9 +124,10 @@ export async function take(
     if ((await within(deadlines.start, 'docker run', Promise.race([started, ended]))) !== undefined)
       return { kind: 'taken', ended, release };
   } catch (error) {
-    errors = messageOf(error);
+    failure = messageOf(error);
     await release();
   }
-  if (errors.includes('is already in use')) return { engine, kind: 'held', holder: undefined };
-  return { engine, kind: 'failed', problem: `${engine.name} cannot start ${lockName(prefix)}: ${messageOf(errors)}` };
+  failure ??= errors();
+  if (failure.includes('is already in use')) return { engine, kind: 'held', holder: undefined };
+  return { engine, kind: 'failed', problem: `${engine.name} cannot start ${lockName(prefix)}: ${messageOf(failure)}` };
 }

@@ -5,6 +5,7 @@ import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { activeEngines } from '../../access/engines.js';
 import { reachFrom } from '../../access/ssh-reach.js';
 import { runArguments } from '../../access/temporary-container.js';
+import { collectErrors } from '../../lib/child-errors.js';
 import { within } from '../../lib/clock.js';
 import { messageOf } from '../../lib/errors.js';
 import { merged, type Findings } from '../../preflight/findings.js';
@@ -62,10 +63,9 @@ function listenOn({ engine, machine }: End, cluster: Pick<HookCluster, 'nodes' |
   const child = engine.spawn(
     runArguments({ image: cluster.server.image, entrypoint: 'perl', network: 'host', command }),
   );
-  let errors = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
+  const errors = collectErrors(child);
   child.stdin.on('error', () => undefined);
-  const ended = once(child, 'close').then(() => messageOf(errors), messageOf);
+  const ended = once(child, 'close').then(() => messageOf(errors()), messageOf);
   const listening = once(child.stdout, 'data').then(() => undefined);
   const problem = within(deadlines.start, 'docker run', Promise.race([listening, ended]))
     .catch(messageOf)

@@ -45,6 +45,13 @@ describe('the address of a machine that is marked lost', () => {
     expect(problemsOf(view)).toEqual([expect.stringMatching(/^machine 4 .* at 192.0.2.4 accepts writes/)]);
   });
 
+  it('is read as HTTP, and not beyond a limit', async () => {
+    const [, body = ''] = health(true).split('\r\n\r\n');
+    const chunked = `HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n${body.length.toString(16)}\r\n${body}\r\n0\r\n\r\n`;
+    expect((await probe([chunked])).view.lostServers).toEqual([{ id: 4, writable: true }]);
+    expect((await probe([health(true) + ' '.repeat(70_000)])).view.lostServers).toEqual([]);
+  });
+
   it('is named, and no problem, if its server accepts none', async () => {
     const { view } = await probe([health(false)]);
     expect(problemsOf(view)).toEqual([]);
