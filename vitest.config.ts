@@ -45,6 +45,8 @@ const longest = matching([
   ...inside('extension', 'schedules node/rejoin server/three-servers server/rules server/held-up node/refusal'),
   ...inside('extension', 'fuzz server/switchover server/guards restore/damage'),
   'cluster/journey',
+  'hosts/from-ci',
+  ...inside('cluster', 'upgrade-whole upgrade-construct first-steps marker'),
   ...inside('cluster', 'shared-cluster examples pooler upgrade-damaged upgrade upgrade-declared page'),
   ...inside('faults', 'verification losses'),
   'cluster/start',

@@ -157,7 +157,7 @@ export const suites: readonly Suite[] = [
     name: 'deploys',
     tests: [
       ...inside('cluster', 'alerts broken-bootstrap cpus hooks refusals settings-in-force shared-cluster'),
-      ...inside('cluster', 'two-clusters update-postgres user-defaults verdict'),
+      ...inside('cluster', 'two-clusters user-defaults verdict'),
     ],
   },
   {

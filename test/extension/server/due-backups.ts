@@ -1,5 +1,5 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ServerGroup } from './server-group.js';
+import { expect, it } from 'vitest';
+import type { Server } from './server-group.js';
 
 const hour = 3600;
 const day = 24 * hour;
@@ -11,17 +11,8 @@ interface Made {
   readonly error?: boolean;
 }
 
-describe('the backup that is due', () => {
-  let group: ServerGroup;
-
-  beforeAll(async () => {
-    group = await ServerGroup.create(['primary']);
-    await group.form();
-  });
-  afterAll(() => {
-    group.remove();
-  });
-
+/** Asks a server which backup is due. That writes only to the tables of the archive's faults and gaps. */
+export function dueBackups(server: () => Server): void {
   /** The server's next backup, if one was due an hour ago. */
   function due(
     made: readonly Made[],
@@ -39,7 +30,9 @@ describe('the backup that is due', () => {
       echo "schedule=$1" >"$backup_plan_file"
       cat >"$backups_file"
       due_backup`;
-    return group.primary.exec(['bash', '-c', script, 'due', schedule], JSON.stringify([{ backup }])).trim();
+    return server()
+      .exec(['bash', '-c', script, 'due', schedule], JSON.stringify([{ backup }]))
+      .trim();
   }
 
   it.each<[string, readonly Made[], string]>([
@@ -72,22 +65,20 @@ describe('the backup that is due', () => {
 
   it('is one at once after a fault, and full unless only later WAL is affected', async () => {
     const made: Made[] = [{ type: 'full', age: 60 }];
-    await group.primary.query(
-      "INSERT INTO pgraft_archive_faults VALUES ('', 'backup', 'missing-wal', 'a hole', now())",
-    );
+    await server().query("INSERT INTO pgraft_archive_faults VALUES ('', 'backup', 'missing-wal', 'a hole', now())");
     expect(due(made)).toBe('incr fast');
-    await group.primary.query('UPDATE pgraft_archive_faults SET reaches = NULL');
+    await server().query('UPDATE pgraft_archive_faults SET reaches = NULL');
     expect(due(made)).toBe('full fast');
     expect(due([...made, ...made, ...made]), 'each new backup is faulty too').toBe('');
-    await group.primary.query('UPDATE pgraft_archive_faults SET superseded = true');
+    await server().query('UPDATE pgraft_archive_faults SET superseded = true');
     expect(due(made)).toBe('');
   });
 
   it('is one at once behind a gap in the archive', async () => {
-    await group.primary.query(
+    await server().query(
       "INSERT INTO pgraft_archive_gaps VALUES (now() - interval '20 min', now() - interval '10 min')",
     );
     expect(due([{ type: 'full', age: hour / 2 }])).toBe('incr fast');
     expect(due([{ type: 'full', age: 60 }])).toBe('');
   });
-});
+}
