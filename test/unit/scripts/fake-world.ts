@@ -286,6 +286,8 @@ export class FakeWorld {
     const engine = new Engine('Docker', transportOf(this));
     for (const method of ['run', 'spawn', 'connect', 'whyUnreachable'] as const)
       replace(Engine.prototype, method, engine[method].bind(engine));
+    // a try at the missing socket before each request would take much of a test's time
+    replace(Engine.prototype, 'tryApi', async () => Promise.resolve(undefined));
     let now = 0;
     replace(systemClock, 'now', () => now);
     replace(systemClock, 'sleep', async (ms: number) => {
