@@ -1,5 +1,6 @@
 /** Brings the folder of a standalone cluster up to its servers, before a deploy, a plan or a destroy relies on it. */
 import { commandName, projectNoun } from '../../../base/commands.mjs';
+import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { UnreachableError } from '../../access/docker-errors.js';
@@ -9,7 +10,6 @@ import { systemClock } from '../../lib/clock.js';
 import { isRefusal, unlessRefusal, UserError } from '../../lib/errors.js';
 import { findUnmanaged } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { expectOwnStates } from '../../state/terraform-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { withLocks } from '../../operations/entry/enter.js';
@@ -105,9 +105,11 @@ export async function catchUpForPlan(given: ClusterSettings, tools: Tools): Prom
   return { settings: await orWarning(settings, tools, rebuilt), lags: false };
 }
 
-/** Until the cluster has formed, Guard removes what a killed deploy has left. */
+/** Until a first deploy has reached Join, each attempt runs Guard, which removes what a killed one has left. */
 async function isLagging(prefix: string, { kind }: Standing, tools: Tools): Promise<boolean> {
-  return kind === 'last' && !isFirstDeployUnfinished(prefix) && lacksContainers(prefix, tools);
+  const { firstDeploy } = readRecord(recordPath(projectDirectory, prefix));
+  const isOwnDeploy = firstDeploy?.finished === false ? firstDeploy.joins === true : kind === 'last';
+  return isOwnDeploy && lacksContainers(prefix, tools);
 }
 
 async function lacksContainers(prefix: string, { docker }: Tools): Promise<boolean> {
