@@ -22,7 +22,7 @@ function watched(...args) {
   const from = Date.now();
   const result = spawn.apply(this, args);
   // also as a command in the script of a shell
-  const program = /(?:^|; ?)(?:\S*\/)?(docker|terraform|tofu) /.exec(this.spawnargs.join(' '))?.[1];
+  const program = /(?:^|; ?(?:exec )?)(?:\S*\/)?(docker|terraform|tofu) /.exec(this.spawnargs.join(' '))?.[1];
   if (program !== undefined) this.once('exit', () => note(program === 'docker' ? 'docker' : 'terraform', from));
   return result;
 }

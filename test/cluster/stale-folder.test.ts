@@ -69,6 +69,8 @@ describe('a cluster whose size was given by a flag', () => {
     expect(succeeded(await project.start())).toContain(rebuilt);
     expect(await server()).toBe(before);
     expect(readFileSync(project.file('terraform.cluster.tfstate.stale'), 'utf8')).toBe(stale);
+    // although its plan is empty, so that the rebuilt state gets what Terraform has read from Docker
+    expect(readFileSync(project.file('cdktf.log'), 'utf8')).toContain('0 added, 0 changed, 0 destroyed');
   });
 
   it('is adopted over an older state, and plain cdktf rebuilds one', async () => {
@@ -144,9 +146,8 @@ describe('a cluster whose size was given by a flag', () => {
       expect(refused.output).toContain(`"npm start" is under way on cluster ${project.prefix}`);
       expect(refused.status).toBe(1);
     } finally {
-      const groups = terraformBelow(pid, process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform').map(
-        ({ parent }) => parent,
-      );
+      // Terraform leads a process group of its own
+      const groups = terraformBelow(pid, process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform').map((one) => one.pid);
       for (const group of [pid, ...groups]) process.kill(-group, 'SIGKILL');
       writeFileSync(ended, '');
       await first;

@@ -89,6 +89,7 @@ describe('npm start makes a cluster of three, and', () => {
     const again = await project.start();
     expect(again.status, again.output).toBe(0);
     expect(await ids()).toBe(before);
+    expect(readFileSync(project.file('cdktf.log'), 'utf8')).not.toContain('Apply complete');
     console.info(
       `npm start ${started.milliseconds} ms, with nothing to do ${again.milliseconds} ms; cdktf deploy ${ended.milliseconds} ms`,
     );

@@ -2,17 +2,21 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { lossText, reportsLoss, reportsOwnBackups } from '../../../cluster/marker.js';
+import { statePath } from '../../../cluster/state-path.js';
 import { openDocker } from '../../access/docker.js';
 import { whyUnreachable } from '../../access/engines.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
+import { projectDirectory } from '../../lib/paths.js';
 import { markDeploy } from '../../operations/adoption/last-deploy.js';
+import { rebuiltSerial } from '../../operations/adoption/rebuilt-state.js';
 import { readPlan } from '../../plan/terraform-plan.js';
 import { changeRecord } from '../../state/deploy-record.js';
+import { stateRevision } from '../../state/terraform-state.js';
 import type { SavedPlan } from '../saved-plan.js';
 import { openTerraformLog, type TerraformLog } from './terraform-log.js';
 
 /**
- * The caller holds the locks. Terraform is not started for an empty plan.
+ * The caller holds the locks.
  *
  * @param output gets each line that Terraform has printed
  * @throws UserError when Terraform fails; InterruptedError
@@ -27,11 +31,19 @@ export async function applyStandalone(
   log.add([...plan.text.split('\n'), '']);
   if (!plan.isEmpty && readPlan(await plan.json()).loss !== undefined) throw new UserError(lossText(cluster));
   await markDeploy(prefix, openDocker());
-  if (!plan.isEmpty) {
+  if (await isWorthApplying(plan, prefix)) {
     changeRecord(prefix, { unfinished: true });
     await runApply(plan, cluster, log);
   }
   changeRecord(prefix, { unfinished: undefined });
+}
+
+/**
+ * The apply of an empty plan only saves what Terraform has read from Docker. A rebuilt state lacks that, and a plan that
+ * cannot ask Docker would replace its containers.
+ */
+async function isWorthApplying({ isEmpty }: SavedPlan, prefix: string): Promise<boolean> {
+  return !isEmpty || (await stateRevision(statePath(projectDirectory, prefix)))?.serial === rebuiltSerial;
 }
 
 async function runApply(plan: SavedPlan, cluster: HookCluster, log: TerraformLog): Promise<void> {

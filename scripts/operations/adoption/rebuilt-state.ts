@@ -106,6 +106,9 @@ export interface Present {
   readonly identity?: string | undefined;
 }
 
+/** The serial of a rebuilt state, until Terraform has written it. */
+export const rebuiltSerial = 1;
+
 export function parsePlan(json: string): Plan {
   return planSchema.parse(JSON.parse(json));
 }
@@ -116,7 +119,7 @@ export function rebuildState(planJson: string, present: Present): string {
   const outputs = Object.entries(plan.planned_values.outputs).map(([key, { type, value }]) => [key, { value, type }]);
   const state = {
     ...emptyState(plan),
-    serial: 1,
+    serial: rebuiltSerial,
     outputs: Object.fromEntries(outputs) as Values,
     resources: rebuildResources(plan, plan.resource_changes, present),
   };
