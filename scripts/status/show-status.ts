@@ -6,7 +6,6 @@ import { messageOf, UserError } from '../lib/errors.js';
 import { creatingCommand } from '../lib/own-stack.js';
 import { terminalLine } from '../lib/terminal-text.js';
 import { problemsOf } from './health.js';
-import { answering } from '../access/docker.js';
 import { withLive, type Live } from '../access/open.js';
 import { paintFor } from './format.js';
 import { readImageAges } from './image-ages.js';
@@ -94,8 +93,8 @@ export async function watchStatus(shown: Shown, { short = false }: Pick<Form, 's
 }
 
 async function readWithImages(live: Live): Promise<ClusterView | undefined> {
-  const view = await readStatus(live);
-  return view && { ...view, images: await readImageAges(live.prefix, answering(live.docker, view).engines) };
+  const [view, images] = await Promise.all([readStatus(live), readImageAges(live.prefix, live.docker.engines)]);
+  return view && { ...view, images };
 }
 
 function header(): string {
