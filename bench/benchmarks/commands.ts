@@ -1,4 +1,4 @@
-/** How long the everyday commands take beside those of 0.3.0, and how much of that is Terraform's. */
+/** How long the everyday commands take beside those of 0.4.0, and how much of that is Terraform's. */
 import { containersOn, hostsSetting } from '../../test/hosts/operator.js';
 import { openRig, type Rig } from '../../test/hosts/rig.js';
 import { roundTrips } from '../../test/hosts/rig/round-trip.js';
@@ -11,7 +11,7 @@ import { inTurns, type Benchmark, type Series, type Tools } from '../kit.js';
 import { summarize } from '../statistics.js';
 
 /** The limits are goals that were set against this release, so it stays when a newer one appears. */
-const baseline = { version: '0.3.0', commit: '22943620' };
+const baseline = { version: '0.4.0', commit: '242d6835' };
 /** Milliseconds for one command. */
 const deadline = 10 * 60_000;
 /** Milliseconds between the operator and each host, there and back. */
@@ -19,9 +19,9 @@ const roundTrip = 40;
 
 /** Each is named after its command. The limit is on the ratio of the medians. */
 const cases = [
-  { name: 'start', isFar: false, limit: 0.7 },
-  { name: 'status', isFar: true, limit: 0.5 },
-  { name: 'deploy', isFar: true, limit: 0.5 },
+  { name: 'start', isFar: false, limit: 0.6 },
+  { name: 'status', isFar: true, limit: 0.6 },
+  { name: 'deploy', isFar: true, limit: 0.4 },
 ] as const;
 
 type Case = (typeof cases)[number];
@@ -59,7 +59,7 @@ export const commands: Benchmark = {
 
 /** All on the same two clusters. */
 async function measureCases(chosen: readonly Case[], tools: Tools, rig?: Rig): Promise<Series[]> {
-  // only this checkout would protect the data by default, and do more work for that
+  // as in the measurements that the limits were set against
   const context = rig && { hosts: hostsSetting(rig.hosts), backup: false, protectData: false };
   const sides: Side[] = [];
   try {
