@@ -38,6 +38,9 @@ export const hookMarkerVariable = 'PGRAFT_HOOK_MARKER';
 /** Environment variable with which `start --begin-empty` gives the hooks the prefix of its cluster. */
 export const hookBeginEmptyVariable = 'PGRAFT_HOOK_BEGIN_EMPTY';
 
+/** From a command that applies a plan which it has reviewed: the trials of settings that have passed in that review. */
+export const hookTrialsVariable = 'PGRAFT_HOOK_TRIALS';
+
 const hookInput = z.discriminatedUnion('hook', hookNames.map(inputSchema) as [ReturnType<typeof inputSchema>]);
 
 function inputSchema(hook: HookName) {

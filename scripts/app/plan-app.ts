@@ -120,8 +120,18 @@ export async function reviewAppPlan(plan: ResumedPlan): Promise<AppPlan> {
   const json = await plan.json();
   const stateOnly = lacksDocker && unreachable === undefined;
   const unrefreshed = unreachable ?? (isBlind ? 'OpenTofu would ask the lost machine' : undefined);
-  const { reviews, secrets } = await reviewsOf(json, { stateOnly, unrefreshed });
-  return { ...plan, json, reviews, secrets, others: otherChangesIn(json), own: clusterResourcesIn(json), unreachable };
+  const { reviews, secrets, hookVariables } = await reviewsOf(json, { stateOnly, unrefreshed });
+  const env = { ...plan.env, ...hookVariables };
+  return {
+    ...plan,
+    env,
+    json,
+    reviews,
+    secrets,
+    others: otherChangesIn(json),
+    own: clusterResourcesIn(json),
+    unreachable,
+  };
 }
 
 /** @param wanted the value of --stack @throws UserError when there is none of that name */

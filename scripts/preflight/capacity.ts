@@ -79,14 +79,12 @@ export async function findShortages(
       findShortages(part, { image, memory, attributes }, one),
     );
   const [engine] = docker.engines;
-  const [objects, isBuilt, capacity] = await Promise.all([
-    listObjects(docker),
-    engine.hasImage(image),
-    readCapacity(engine),
-  ]);
+  const [objects, isBuilt, described] = await Promise.all([listObjects(docker), engine.hasImage(image), engine.info()]);
+  const missing = missingOf(objects, topology);
+  const capacity = await readCapacity(engine, described, missing.containers + missing.volumes > 0 || !isBuilt);
   const isTooHigh = memory > capacity.memory || (memory > 0 && capacity.limitsMemory === false);
   return shortages(capacity, {
-    ...missingOf(objects, topology),
+    ...missing,
     image: !isBuilt,
     memoryLimit: memory === 0 ? undefined : memory,
     ...(attributes?.['cpus'] !== undefined && { cpuLimit: Number(attributes['cpus']) }),
@@ -121,8 +119,9 @@ export function missingOf(
   };
 }
 
-async function readCapacity(engine: Engine): Promise<Capacity> {
-  const machine = info.parse(await engine.info());
+/** @param needsRoom something is to be created; otherwise a machine of `hosts` is not asked what it has free */
+async function readCapacity(engine: Engine, described: unknown, needsRoom: boolean): Promise<Capacity> {
+  const machine = info.parse(described);
   const local = engine.machine === undefined && machine.Name === hostname() && machine.MemTotal === totalmem();
   return {
     memory: mebibytes(machine.MemTotal),
@@ -132,7 +131,7 @@ async function readCapacity(engine: Engine): Promise<Capacity> {
     limitsCpus: machine.CpuCfsQuota,
     directory: machine.DockerRootDir,
     freeDisk: local ? await freeSpace(machine.DockerRootDir) : undefined,
-    ...(engine.machine && { isOfHosts: true, ...(await roomOn(engine, machine.DockerRootDir)) }),
+    ...(engine.machine && { isOfHosts: true, ...(needsRoom && (await roomOn(engine, machine.DockerRootDir))) }),
   };
 }
 

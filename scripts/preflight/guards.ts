@@ -291,6 +291,7 @@ async function busyPorts(
   engine: Engine,
   publishers: readonly Publisher[],
 ): Promise<BusyPort[]> {
+  if (wanted.length === 0) return [];
   if (engine.machine !== undefined) {
     const listeners = await listenersOn(engine);
     const busy = wanted.filter((endpoint) => isListenedOn(listeners, endpoint));

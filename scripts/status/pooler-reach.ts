@@ -10,7 +10,6 @@ import { snippets } from '../access/image/snippets.js';
 import { readCluster, type Sources } from '../access/read.js';
 import type { PoolerView, UnreachedServer } from '../access/view-details.js';
 import { isReportReplica, type ClusterView } from '../access/view.js';
-import { afresh } from '../lib/one-reading.js';
 
 /** Seconds for the first try, which must not hold up the status and so proves nothing by failing. */
 export const quickTry = 0.5;
@@ -56,7 +55,7 @@ export async function confirmUnreached<T extends Tried>(
 ): Promise<T[]> {
   const tried = await Promise.all(poolers.map(async (pooler) => tryPatiently(sources, onlyServing(view, pooler))));
   if (tried.every(({ unreached }) => unreached === undefined)) return tried;
-  const after = await afresh(async () => readCluster(sources, { askEntryPoint: false }));
+  const after = await readCluster(sources, { askEntryPoint: false });
   return tried.map((pooler) => onlyServing(after ?? view, pooler));
 }
 

@@ -21,7 +21,7 @@ import type { Report } from '../../lib/report.js';
 import { $ } from '../../lib/shell.js';
 import { findTerraform } from '../../lib/terraform.js';
 import { expectAnswering, expectFitMachines, expectMarkedMayGo } from '../../operations/checks/expect-machines.js';
-import { beginReview } from '../../operations/checks/plan-review.js';
+import { beginReview, type PendingReview } from '../../operations/checks/plan-review.js';
 import { startStopped } from '../../operations/deploy/start-stopped.js';
 import { removeLeftovers } from '../../operations/deploy/sweep.js';
 import { prepareAndEnter, refuseWhileChanging } from '../../operations/entry/enter.js';
@@ -90,7 +90,8 @@ async function deployStandalone(
 ): Promise<ClusterView> {
   const { prefix, dockerProvider } = settings;
   const [cluster, docker] = [clusterOf(settings), openDocker()];
-  const pendingReview = once(async () => Promise.resolve(beginReview(settings)));
+  let pending: PendingReview | undefined;
+  const pendingReview = () => (pending ??= beginReview(settings));
   const wakeServers = async () => {
     const objects = await docker.objects(prefix);
     // a port that is taken would fail their start in Docker's words
@@ -101,7 +102,7 @@ async function deployStandalone(
   const askServers = async () => {
     await refreshSecrets(docker, prefix);
     await expectMarkedMayGo(settings, docker);
-    if (isReviewed) await pendingReview();
+    if (isReviewed) pendingReview();
   };
   // these run while Terraform plans, and must not outlast the locks
   let checks: Promise<unknown> = Promise.resolve();
@@ -116,11 +117,12 @@ async function deployStandalone(
     async approve(plan) {
       await checks;
       await checkRoom();
-      const review = async () => (await pendingReview()).review({ json: await plan.json(), isBlind: plan.isBlind });
+      const review = async () => pendingReview().review({ json: await plan.json(), isBlind: plan.isBlind });
       await confirm?.({ settings, isNewHere, plan, review });
       return plan;
     },
-    apply: async (plan) => applyStandalone(plan, cluster, output),
+    apply: async (plan) =>
+      applyStandalone({ ...plan, env: { ...plan.env, ...pending?.hookVariables() } }, cluster, output),
     finish: async () => reconcileAll({ cluster, catalog: catalogOf(settings) }, { report, dockerProvider, isRestored }),
   }).catch(async (error: unknown) => {
     // the refusal of a check says more than Terraform's error for the same cause

@@ -43,15 +43,9 @@ export function expectNoRestore(cluster: HookCluster): void {
   );
 }
 
-/**
- * The archive that a restore is to read gets no further write, not even that of the store's trial.
- *
- * @returns as isRestoreDue()
- */
-export async function closeArchivesToRestore(cluster: HookCluster, docker: Docker): Promise<boolean> {
-  const isDue = await isRestoreDue(cluster, docker);
-  if (isDue) closeArchives(cluster.prefix);
-  return isDue;
+/** The archive that a restore is to read gets no further write, not even that of the store's trial. */
+export async function closeArchivesToRestore(cluster: HookCluster, docker: Docker): Promise<void> {
+  if (await isRestoreDue(cluster, docker)) closeArchives(cluster.prefix);
 }
 
 /** Whether a restore is requested and no volume has data. @throws as findData() */

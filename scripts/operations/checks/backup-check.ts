@@ -1,7 +1,6 @@
 /** The rule that a new cluster on machines has backups which outlive those machines, or says that it wants none. Read-only. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { wayToRestore } from '../../../cluster/marker.js';
-import { serverVolumes } from '../../access/server-volumes.js';
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { requestedRestore } from '../backups/pending-restore.js';
 import { compareMarker } from './marker-check.js';
@@ -25,11 +24,10 @@ export async function checkBackupChoice(deploy: PendingDeploy): Promise<RuleFind
 }
 
 /** A volume belongs to an existing cluster, a copy or a first deploy that is resumed, so none of them has to be read. */
-async function beginsEmpty({ cluster, docker, marker, objects }: PendingDeploy): Promise<boolean> {
-  const formed = await marker();
-  if (formed !== undefined)
-    return formed.mayBeginEmpty && (await compareMarker(cluster, formed, docker)).kind === 'empty';
-  return !isFirstDeployUnfinished(cluster.prefix) && serverVolumes(cluster.prefix, await objects()).length === 0;
+async function beginsEmpty(deploy: PendingDeploy): Promise<boolean> {
+  const formed = await deploy.marker();
+  if (formed !== undefined) return formed.mayBeginEmpty && (await compareMarker(deploy, formed)).kind === 'empty';
+  return !isFirstDeployUnfinished(deploy.cluster.prefix) && deploy.seen.servers.length === 0;
 }
 
 function refusalOf({ prefix, backup, ownStack }: HookCluster): string {

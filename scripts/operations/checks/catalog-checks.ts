@@ -7,7 +7,7 @@ import { openDocker } from '../../access/docker.js';
 import { hasImage } from '../../access/engines.js';
 import { withLive, type Live } from '../../access/open.js';
 import { primaryOf } from '../../access/view.js';
-import { ifMajority } from '../../access/server-records.js';
+import { recordsIfKnown } from '../../access/server-records.js';
 import { installed } from '../../access/image/paths.js';
 import { changesOf, obstaclesOf, type Change } from '../../catalog/changes.js';
 import { nothingExists, readExisting, type Existing } from '../../catalog/existing.js';
@@ -31,7 +31,7 @@ import { demotions } from '../../plan/demotions.js';
 import { asDeployed } from '../../plan/deployed-catalog.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { factsOf, type ReviewInput } from '../../plan/situation.js';
-import { readRemovedRoles } from '../shared/removed-roles.js';
+import { removedRolesIn } from '../shared/removed-roles.js';
 import { checkAccess } from './access-checks.js';
 import type { Checked } from './plan-checks.js';
 import { readTasks } from '../../catalog/aftermath.js';
@@ -40,7 +40,7 @@ import { serversOf } from '../../catalog/open-sessions.js';
 import { readPoolers } from '../../catalog/pools.js';
 import type { OpenSessions } from '../../plan/sessions.js';
 
-type Context = Pick<Checked, 'plan' | 'cluster' | 'withDocker'>;
+type Context = Pick<Checked, 'plan' | 'cluster' | 'withDocker' | 'inquiry'>;
 type Found = Pick<ReviewInput, 'prefix' | 'changes' | 'situation' | 'firstUnfinished' | 'restore' | 'marked' | 'held'>;
 
 interface Reading {
@@ -95,12 +95,12 @@ export async function checkCatalog(
 }
 
 /** The deploy takes the removed roles from the servers, and after an interrupted deploy the state no longer has them. */
-async function readPlanned(found: Found, { plan }: Context): Promise<PlannedCatalog | undefined> {
+async function readPlanned(found: Found, { plan, inquiry }: Context): Promise<PlannedCatalog | undefined> {
   const planned = plannedCatalog(plan);
   if (found.restore?.acts === true) return withRemoved(planned, []);
   if (found.situation.kind !== 'live') return planned;
-  const removed = await ifMajority(readRemovedRoles(found.prefix, openDocker(), planned?.after));
-  return removed === undefined ? planned : withRemoved(planned, removed);
+  const records = recordsIfKnown(await inquiry.look());
+  return records === undefined ? planned : withRemoved(planned, removedRolesIn(records, planned?.after));
 }
 
 async function read(planned: PlannedCatalog, found: Found, context: Context): Promise<Reading> {

@@ -3,7 +3,7 @@ import { hasNewerImage } from '../../access/data-versions.js';
 import { withLive } from '../../access/open.js';
 import { UserError } from '../../lib/errors.js';
 import { merged } from '../../preflight/findings.js';
-import { expectUpgradable, previewUpgrade, type VersionChange } from '../upgrade/check.js';
+import { expectUpgradable, previewUpgrade, versionChangeIn, type VersionChange } from '../upgrade/check.js';
 import { findCollationChanges } from './collation-changes.js';
 import { findLostDependencies } from './lost-dependencies.js';
 import { findServerObstacles } from './obstacles.js';
@@ -16,16 +16,16 @@ const settled: Partial<Record<VersionChange['decision'], string>> = {
   undo: 'An upgrade of PostgreSQL was interrupted before its point of no return. The deploy undoes it first.',
 };
 
-export async function checkPostgresVersion({ versionChange }: PendingDeploy): Promise<RuleFindings> {
-  const { refusals, decision } = await versionChange();
+export function checkPostgresVersion({ cluster, seen }: PendingDeploy): RuleFindings {
+  const { refusals, decision } = versionChangeIn(cluster, seen);
   // checkUpgrade() tells of one that can begin
   return { refusals, warnings: refusals.length > 0 ? [] : [settled[decision] ?? []].flat(), upgrade: null };
 }
 
 export async function checkData(deploy: PendingDeploy): Promise<RuleFindings> {
-  const { cluster, docker } = deploy;
-  // listed again: a build may have taken minutes
-  const [{ containers, volumes }, isBuilt] = await Promise.all([docker.objects(cluster.prefix), deploy.isBuilt()]);
+  const { cluster, docker, isBuilt } = deploy;
+  // listed again: the trials may have taken minutes
+  const { containers, volumes } = await docker.objects(cluster.prefix);
   const { answering, facts, restarts, warnings, ...obstacles } = await findServerObstacles(containers, cluster, docker);
   const staying = containers.filter(({ node }) => cluster.definitions[node] !== undefined);
   const lost = await findLostDependencies(cluster.server, { containers: staying, answering, isBuilt }, deploy);
@@ -39,10 +39,10 @@ export async function checkData(deploy: PendingDeploy): Promise<RuleFindings> {
 }
 
 export async function checkUpgrade(deploy: PendingDeploy): Promise<RuleFindings> {
-  const { cluster, report } = deploy;
-  if (!(await deploy.versionChange()).upgrades) return {};
-  const objects = await deploy.objects();
-  if (report === undefined) return previewUpgrade(cluster, { objects, isBuilt: await deploy.isBuilt() });
+  const { cluster, seen, isBuilt, report } = deploy;
+  if (!versionChangeIn(cluster, seen).upgrades) return {};
+  const { objects } = seen;
+  if (report === undefined) return previewUpgrade(cluster, { objects, isBuilt });
   // once the roll has begun, it may be what makes the cluster healthy; Join applies these rules again
   if (hasNewerImage(objects)) return {};
   try {

@@ -2,30 +2,32 @@
 import { packagesOf } from '../../../cluster/package-names.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { UnreachableError } from '../../access/docker-errors.js';
+import { siteIfKnown } from '../../access/site.js';
 import { isRefusal } from '../../lib/errors.js';
 import type { PlannedRestore } from '../../plan/situation.js';
 import { replacedFiles } from '../../state/archive-packages.js';
 import { EmptyMembersError } from '../backups/find-data.js';
-import { requestedRestore } from '../backups/pending-restore.js';
+import { isRestoreDue, requestedRestore } from '../backups/pending-restore.js';
 import { pendingSource } from '../sites/rules.js';
 import type { PendingDeploy } from './pending-deploy.js';
 import type { RuleFindings } from './walk-rules.js';
 
-export async function checkSource({ cluster, site, docker }: PendingDeploy): Promise<RuleFindings> {
-  return pendingSource(cluster, await site(), docker).then(() => ({}), asRefusal);
+export async function checkSource({ cluster, seen, docker }: PendingDeploy): Promise<RuleFindings> {
+  return pendingSource(cluster, siteIfKnown(seen), docker).then(() => ({}), asRefusal);
 }
 
-export async function checkRestore({ cluster, docker, isRestoreDue, isBuilt }: PendingDeploy): Promise<RuleFindings> {
+/** It reads the volumes again, because the deploy forgets the lost cluster by its answer. */
+export async function checkRestore({ cluster, docker, isBuilt }: PendingDeploy): Promise<RuleFindings> {
   const request = requestedRestore(cluster);
   if (request === undefined) return {};
   try {
-    if (!(await isRestoreDue())) return { restore: { acts: false } };
+    if (!(await isRestoreDue(cluster, docker))) return { restore: { acts: false } };
   } catch (error) {
     if (!(error instanceof EmptyMembersError)) throw error;
     return { refusals: [error.message] };
   }
   const restore = restoreOf(request);
-  if (!(await isBuilt()))
+  if (!isBuilt)
     return { restore, unchecked: ['Whether the backup store has that backup: the image is not built yet.'] };
   // imported lazily: it brings the libraries that read times
   const { findSource, sourceText, staleWarning } = await import('../backups/restore-source.js');

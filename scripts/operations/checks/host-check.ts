@@ -11,7 +11,7 @@ import type { RuleFindings } from './walk-rules.js';
 
 export async function checkHost(deploy: PendingDeploy): Promise<RuleFindings> {
   const { cluster, docker, deleted } = deploy;
-  const objects = await deploy.objects();
+  const { objects } = deploy.seen;
   const isNew = objects.containers.length + objects.volumes.length + objects.networks.length === 0;
   const [conflicts, shortages] = await Promise.all([
     isNew ? findObstacles(cluster, docker, { sweepComes: true, deleted }) : findBusyPorts(cluster, docker),

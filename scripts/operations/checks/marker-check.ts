@@ -4,9 +4,10 @@
  */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { lossText, otherClusterText, unmarkedText, type Marker } from '../../../cluster/marker.js';
-import type { Docker } from '../../access/docker.js';
-import { readIdentity, writeIdentity } from '../../access/identity.js';
-import { ifMajority, RecordsUnansweredError } from '../../access/server-records.js';
+import type { ClusterObjects, Docker } from '../../access/docker.js';
+import { identityRecord, readIdentity, writeIdentity } from '../../access/identity.js';
+import type { Observation } from '../../access/observation.js';
+import { ifMajority, recordsIn, RecordsUnansweredError } from '../../access/server-records.js';
 import { UserError } from '../../lib/errors.js';
 import type { MarkerVerdict } from '../../plan/marker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
@@ -15,23 +16,26 @@ import type { PendingDeploy } from './pending-deploy.js';
 import { pullMarker } from './stack-state.js';
 import type { RuleFindings } from './walk-rules.js';
 
-/** Read-only. @throws UnreachableError */
-export async function compareMarker(cluster: HookCluster, marker: Marker, docker: Docker): Promise<MarkerVerdict> {
+type Compared = Pick<PendingDeploy, 'cluster' | 'docker'> & { readonly seen: Observation<'records'> };
+
+/** It asks the volumes for their data only if the servers have no id. Read-only. @throws UnreachableError */
+export async function compareMarker(compared: Compared, marker: Marker): Promise<MarkerVerdict> {
+  const { cluster, seen } = compared;
   let id: string | undefined;
   try {
-    id = await readIdentity(cluster.prefix, docker);
+    id = recordsIn(seen).get(identityRecord)?.id;
   } catch (error) {
     if (!(error instanceof RecordsUnansweredError)) throw error;
     return { kind: 'unknown', problem: error.message };
   }
-  if (id === undefined) return withoutId(cluster, marker, docker);
+  if (id === undefined) return withoutId(compared, marker);
   return id === marker.id ? { kind: 'same' } : { kind: 'refused', reason: otherClusterText(cluster, id, marker.id) };
 }
 
-async function withoutId(cluster: HookCluster, marker: Marker, docker: Docker): Promise<MarkerVerdict> {
+async function withoutId({ cluster, docker, seen }: Compared, marker: Marker): Promise<MarkerVerdict> {
   let remnants: string | undefined;
   try {
-    if ((await findData(cluster, docker)) !== undefined) return await withData(cluster, marker, docker);
+    if ((await findData(cluster, docker)) !== undefined) return withData(cluster, marker, seen.objects);
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
     if (!(error instanceof EmptyMembersError)) return { kind: 'unknown', problem: error.message };
@@ -43,8 +47,7 @@ async function withoutId(cluster: HookCluster, marker: Marker, docker: Docker): 
 }
 
 /** A volume's name proves nothing: a cluster that a release has made on another engine has the same. A container's id does. */
-async function withData(cluster: HookCluster, marker: Marker, docker: Docker): Promise<MarkerVerdict> {
-  const { containers } = await docker.objects(cluster.prefix);
+function withData(cluster: HookCluster, marker: Marker, { containers }: ClusterObjects): MarkerVerdict {
   return containers.some(({ id }) => marker.objects.includes(id))
     ? { kind: 'unmarked' }
     : { kind: 'refused', reason: unmarkedText(cluster, marker.id) };
@@ -54,7 +57,7 @@ async function withData(cluster: HookCluster, marker: Marker, docker: Docker): P
 export async function checkMarker(deploy: PendingDeploy): Promise<RuleFindings> {
   const marker = await deploy.marker();
   if (marker === undefined) return {};
-  const marked = await compareMarker(deploy.cluster, marker, deploy.docker);
+  const marked = await compareMarker(deploy, marker);
   if (marked.kind === 'refused') return { marked, refusals: [marked.reason] };
   // a deploy may be what repairs them, and Join creates no data beside a server that does not answer
   if (marked.kind === 'unknown')

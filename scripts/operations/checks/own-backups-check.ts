@@ -34,7 +34,7 @@ export async function checkOwnBackups(deploy: PendingDeploy): Promise<RuleFindin
   }
   const volume = backupsVolume(prefix);
   if (backup?.s3 === undefined && !(await docker.engineOf(volume).hasVolume(volume))) return {};
-  if (!(await deploy.isBuilt())) return unchecked('the image is not built yet');
+  if (!deploy.isBuilt) return unchecked('the image is not built yet');
   let store: Store;
   try {
     store = backup === undefined ? {} : archiveFor(prefix, backup).archive;

@@ -11,14 +11,23 @@ import { programDirectory } from '../../lib/paths.js';
 import type { ClusterChanges } from '../../plan/changes.js';
 import type { Situation } from '../../plan/situation.js';
 import type { TerraformPlan } from '../../plan/terraform-plan.js';
-import { openDocker } from '../../access/docker.js';
+import { openDocker, type Docker } from '../../access/docker.js';
 import { restoreOf } from './first-data-checks.js';
 import { findServerObstacles } from './obstacles.js';
-import { openPendingDeploy, type PendingDeploy } from './pending-deploy.js';
+import type { Inquiry } from './inquiry.js';
+import type { PendingDeploy } from './pending-deploy.js';
 import { findPoolerRefusals } from './pooler-refusals.js';
 import { rules } from './rules.js';
 import { hasNewBucket } from './trial.js';
-import { allOf, uncheckedSentence, walkRules, type AllFindings, type RuleFindings } from './walk-rules.js';
+import {
+  allOf,
+  concerning,
+  uncheckedSentence,
+  walkRules,
+  walkWithoutDocker,
+  type AllFindings,
+  type RuleFindings,
+} from './walk-rules.js';
 import { hasImage } from '../../access/engines.js';
 
 export interface Checked {
@@ -31,6 +40,7 @@ export interface Checked {
   /** The prefixes of the clusters that the same plan removes. */
   readonly deleted: readonly string[];
   readonly withDocker: boolean;
+  readonly inquiry: Inquiry;
 }
 
 export interface Checks extends Omit<AllFindings, 'unanswered'> {
@@ -42,26 +52,24 @@ export interface Checks extends Omit<AllFindings, 'unanswered'> {
 const takesDocker = 'that takes Docker';
 
 export async function checkPlan(checked: Checked): Promise<Checks> {
-  const { changes, cluster, deleted, withDocker } = checked;
+  const { changes, cluster, withDocker } = checked;
   if (!changes.any || changes.declared.length === 0 || changes.loss !== undefined) return checksOf([]);
   if (cluster === undefined) {
     const why = withDocker ? 'the plan was made with another version of pgraft-cluster, or from HCL' : takesDocker;
     const general = rules.filter(({ concerns }) => concerns === undefined);
     return checksOf([{ unchecked: [uncheckedSentence(general, why)], lacksRule: true }]);
   }
-  const marker = async () => Promise.resolve(changes.marker);
-  const deploy = openPendingDeploy({ cluster, docker: openDocker(), deleted, marker });
   if (!withDocker)
     return checkFromState(
-      deploy,
+      cluster,
       changes,
       `${takesDocker}${cluster.machines === undefined ? '' : ' on every machine'}`,
     );
   try {
-    return await checkWithDocker(deploy, checked);
+    return await checkWithDocker(cluster, checked);
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
-    return checkFromState(deploy, changes, error.message);
+    return checkFromState(cluster, changes, error.message);
   }
 }
 
@@ -81,10 +89,10 @@ export async function findDrift(cluster: HookCluster, situation: Situation): Pro
 }
 
 /** @param why Docker is not asked */
-async function checkFromState(deploy: PendingDeploy, changes: ClusterChanges, why: string): Promise<Checks> {
-  const { machines = [], restoreFrom } = deploy.cluster;
+async function checkFromState(cluster: HookCluster, changes: ClusterChanges, why: string): Promise<Checks> {
+  const { machines = [], restoreFrom } = cluster;
   const due = rules.filter(({ needs }) => changes.hooks.rules !== undefined || needs.length > 0);
-  const found = await walkRules(due, deploy, why);
+  const found = await walkWithoutDocker(due, cluster, why);
   if (restoreFrom === undefined) return checksOf([found]);
   const isLost = (id: number) => machines.some((one) => one.id === id && one.state === 'lost');
   const hasNoVolume = (id: number) => changes.nodes.some((one) => one.id === id && one.data === 'lost');
@@ -97,11 +105,15 @@ async function checkFromState(deploy: PendingDeploy, changes: ClusterChanges, wh
   ]);
 }
 
-async function checkWithDocker(deploy: PendingDeploy, { plan, changes, refusesUnmanaged }: Checked): Promise<Checks> {
-  const { cluster, docker, deleted } = deploy;
+async function checkWithDocker(cluster: HookCluster, checked: Checked): Promise<Checks> {
+  const { plan, changes, refusesUnmanaged, deleted, inquiry } = checked;
+  const docker = openDocker();
   const areApplied = changes.hooks.rules !== undefined;
   // restoreFrom may be the whole edit, and the review says what it does
-  const ruled = await walkRules(areApplied ? rules : rules.filter(({ name }) => name === 'restore'), deploy);
+  const due = concerning(areApplied ? rules : rules.filter(({ name }) => name === 'restore'), cluster);
+  const marker = async () => Promise.resolve(changes.marker);
+  const deploy = due.length === 0 ? undefined : { ...(await inquiry.survey(cluster)), deleted, marker };
+  const ruled = deploy === undefined ? allOf([]) : await walkRules(due, deploy);
   // the marker's blocker has the refusal, and the other hooks would judge servers that are not the state's
   if (ruled.marked?.kind === 'refused') return checksOf([{ marked: ruled.marked }]);
   const guards = (plan.resources.get(hookAddress('guard'))?.action ?? 'none') !== 'none';
@@ -111,8 +123,13 @@ async function checkWithDocker(deploy: PendingDeploy, { plan, changes, refusesUn
     guards || createsContainers(plan) ? await findObstacles(cluster, docker, { sweepComes, deleted }) : [];
   const checksPoolers = plan.resources.get(hookAddress('pooler-resume'))?.action === 'replace';
   const ofPoolers = checksPoolers ? await findPoolerRefusals(cluster, docker) : [];
-  const untried = areApplied && ruled.refusals.length === 0 ? await untriedByReview(deploy) : {};
-  const checks = checksOf([ruled, { refusals: ofPoolers }, untried, { unchecked: await unbuiltCompanions(deploy) }]);
+  const untried = deploy && areApplied && ruled.refusals.length === 0 ? await untriedByReview(deploy) : {};
+  const checks = checksOf([
+    ruled,
+    { refusals: ofPoolers },
+    untried,
+    { unchecked: await unbuiltCompanions(cluster, docker) },
+  ]);
   return {
     ...checks,
     obstacles: obstacles.filter((obstacle) => !checks.refusals.includes(obstacle)),
@@ -135,17 +152,17 @@ function checksOf(found: readonly RuleFindings[]): Checks {
 
 /** The hooks' trials that write to the store, or take the servers' ports. */
 async function untriedByReview({ cluster, docker, ends, isTrialDue }: PendingDeploy): Promise<RuleFindings> {
-  if (!(await isTrialDue())) return {};
+  if (!isTrialDue) return {};
   const store = 'Whether the backup store can be written to: only the deploy tries that.';
   // a firewall that rejects shows only once something listens
   const ports = "Whether the new machines' ports can be reached: only the deploy listens on them.";
   return allOf([
     (await hasNewBucket(cluster, docker)) ? { unchecked: [store] } : {},
-    (await ends()).some(({ isNew }) => isNew) ? { unchecked: [ports], lacksRule: true } : {},
+    ends.some(({ isNew }) => isNew) ? { unchecked: [ports], lacksRule: true } : {},
   ]);
 }
 
-async function unbuiltCompanions({ cluster, docker }: PendingDeploy): Promise<string[]> {
+async function unbuiltCompanions(cluster: HookCluster, docker: Docker): Promise<string[]> {
   const unbuilt: string[] = [];
   for (const companion of ['pooler', 'exporter'] as const) {
     const isNeeded = (companion === 'pooler' ? (cluster.poolers ?? []) : exportersOf(cluster)).length > 0;

@@ -1,6 +1,7 @@
 /** Gathers the input of a plan review: Terraform's plan, the running cluster and what the hooks would refuse. Read-only. */
 import { join } from 'node:path';
 import { hookCluster } from '../../../cluster/container-definition.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { preferredIds } from '../../../cluster/preferred-primary.js';
@@ -15,7 +16,6 @@ import { otherClusters } from '../../state/terraform-state.js';
 import { isInstalled, programDirectory, projectDirectory } from '../../lib/paths.js';
 import { readProtection } from '../../access/protection.js';
 import { knownSecrets } from '../../state/secrets.js';
-import { readOnlyPass } from '../../lib/one-reading.js';
 import { answeringObjects, openDocker } from '../../access/docker.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
 import { withLive } from '../../access/open.js';
@@ -47,6 +47,7 @@ import { costOfComparison, whyCompared } from '../../verify/comparison.js';
 import { loadOf } from '../../verify/load.js';
 import { withVerification } from '../../access/verification-record.js';
 import { checkCatalog } from './catalog-checks.js';
+import { hookVariablesAfter, Inquiry } from './inquiry.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
 import { expectSameEngine } from './same-engine.js';
 import { objectsAmong } from './stack-state.js';
@@ -71,6 +72,8 @@ export interface PendingReview {
   /** Whether every engine answers that a deploy needs. */
   readonly hasDocker: () => Promise<boolean>;
   readonly review: (plan: StandalonePlan) => Promise<Review>;
+  /** For the Terraform that applies the plan after its review. */
+  readonly hookVariables: () => Record<string, string>;
 }
 
 /** Begins to ask the servers of a standalone cluster, so that Terraform can plan meanwhile. @param given the caller's remarks */
@@ -80,24 +83,32 @@ export function beginReview(settings: ClusterSettings, given: readonly string[] 
     ...outputRemarks(settings.prefix),
     ...doubtsOf(settings).map((doubt) => `Warning: ${doubt}.`),
   ];
-  const situating = readOnlyPass(async () => readSituation(settings));
-  // avoids an unhandled rejection; the same error surfaces when the situation is used
-  situating.catch(() => undefined);
+  const cluster = hookCluster(settings, imageTag(programDirectory, settings));
+  const inquiry = new Inquiry(settings.prefix, cluster.server.image);
+  const situating = readSituation(settings);
+  // the same errors surface when the review uses these answers
+  situating.then(async (situation) => hasDocker(situation) && inquiry.anticipate(cluster)).catch(() => undefined);
   return {
     hasDocker: async () => hasDocker(await situating),
-    review: async (plan) => readOnlyPass(async () => reviewStandalone(settings, plan, await situating, remarks)),
+    review: async (plan) => reviewStandalone(settings, plan, { cluster, inquiry, situation: await situating, remarks }),
+    hookVariables: () => hookVariablesAfter([inquiry]),
   };
+}
+
+/** What is known before the plan. */
+interface Begun extends Pick<ReviewInput, 'situation' | 'remarks'> {
+  readonly cluster: HookCluster;
+  readonly inquiry: Inquiry;
 }
 
 async function reviewStandalone(
   settings: ClusterSettings,
   { json, isBlind = false, lags = false }: StandalonePlan,
-  situation: Situation,
-  remarks: readonly string[],
+  { cluster, inquiry, situation, remarks }: Begun,
 ): Promise<Review> {
   const { prefix, shrinkBelowMajority } = settings;
-  const [plan, cluster] = [readPlan(json), hookCluster(settings, imageTag(programDirectory, settings))];
-  const gathered = await gather(prefix, situation, { plan, cluster, refusesUnmanaged: !lags, deleted: [] });
+  const plan = readPlan(json);
+  const gathered = await gather(prefix, situation, { plan, cluster, inquiry, refusesUnmanaged: !lags, deleted: [] });
   const found = { ...gathered, ...(lags && hasDocker(situation) && (await reviewUnmanaged(cluster, plan, gathered))) };
   const drift = !found.changes.any && hasDocker(situation) ? await findDrift(cluster, situation) : [];
   return reviewWithUnlogged({
@@ -122,12 +133,12 @@ const unasked: Situation = { kind: 'unknown', problem: '--state-only asks no mac
  * Reviews each cluster in a user's own plan.
  *
  * @param json the output of `terraform show -json`
- * @returns the reviews, and the secrets of their clusters that this machine knows
+ * @returns the reviews, the secrets of their clusters that this machine knows, and as in PendingReview `hookVariables`
  */
 export async function reviewsOf(
   json: string,
   options: ReviewOptions = {},
-): Promise<{ reviews: Review[]; secrets: string[] }> {
+): Promise<{ reviews: Review[]; secrets: string[]; hookVariables: Record<string, string> }> {
   const clusters = clustersIn(json);
   if (clusters.length === 0)
     throw new UserError(
@@ -142,18 +153,22 @@ export async function reviewsOf(
       .map(({ prefix }) => prefix);
   const beside = { created: having('declared', 'deployed'), removed: having('deployed', 'declared') };
   const all = { reviews: [] as Review[], secrets: [] as string[] };
+  const inquiries: Inquiry[] = [];
   // one at a time, because the home and the engine are variables of this process
   for (const planned of clusters) {
     await withHookVariables(planned, async () => {
-      all.reviews.push(await readOnlyPass(async () => reviewOf(planned, beside, options)));
+      const inquiry = new Inquiry(planned.prefix, declarationOf(planned.prefix, planned.plan)?.cluster?.server.image);
+      inquiries.push(inquiry);
+      all.reviews.push(await reviewOf(planned, inquiry, beside, options));
       all.secrets.push(...knownSecrets(planned.prefix));
     });
   }
-  return all;
+  return { ...all, hookVariables: hookVariablesAfter(inquiries) };
 }
 
 async function reviewOf(
   { prefix, plan, mishap, upstream }: PlannedCluster,
+  inquiry: Inquiry,
   beside: Required<Pick<ReviewInput, 'created' | 'removed'>>,
   { stateOnly = false, unrefreshed }: ReviewOptions,
 ): Promise<Review> {
@@ -170,7 +185,7 @@ async function reviewOf(
   const found = await gather(
     prefix,
     situation,
-    { plan, cluster, refusesUnmanaged: false, deleted: beside.removed },
+    { plan, cluster, inquiry, refusesUnmanaged: false, deleted: beside.removed },
     firstUnfinished,
   );
   const lacking = cluster && hasDocker(situation) ? await reviewUnmanaged(cluster, plan, found) : {};
@@ -248,7 +263,7 @@ async function gather(
     passiveRole(found, factsOf(found)) === undefined
       ? await checkCatalog(found, { ...checked, withDocker })
       : { catalog: undefined, unchecked: uncheckedAccess(plan) };
-  const { newer, unknown = [] } = withDocker ? await checkVersion(prefix, changes) : {};
+  const { newer, unknown = [] } = withDocker ? await checkVersion(prefix, checked.inquiry.look, changes) : {};
   const connections = reviewConnections(plan);
   const staying = withDocker && changes.declared.length > 0 ? checked.cluster : undefined;
   const images = staying === undefined ? [] : await reviewImages(staying, openDocker());

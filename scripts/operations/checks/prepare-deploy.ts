@@ -8,38 +8,48 @@ import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { exportersOf } from '../../../cluster/topology.js';
-import { changeRecord, recordMachines } from '../../state/deploy-record.js';
+import { changeRecord, isFirstDeployUnfinished, recordMachines } from '../../state/deploy-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { openReport, type Report } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { withStepLock } from '../../lib/step-lock.js';
-import { withOneReading } from '../../lib/one-reading.js';
+import { once } from '../../lib/once.js';
 import { terminalLine } from '../../lib/terminal-text.js';
+import { dataVersionsIn, mayBeUpgraded } from '../../access/data-versions.js';
 import { openDocker } from '../../access/docker.js';
 import { writeIdentity } from '../../access/identity.js';
+import type { Observation } from '../../access/observation.js';
 import { refreshSecrets } from '../../access/recover-secrets.js';
 import { spreadServerRecords } from '../../access/server-records.js';
-import { copyTls } from '../../access/server-tls.js';
-import { serverVolumes } from '../../access/server-volumes.js';
+import { findTls, keepTls, tlsIn } from '../../access/server-tls.js';
+import { siteIfKnown } from '../../access/site.js';
+import { merged } from '../../preflight/findings.js';
 import { buildCompanionImage, buildImage } from '../machines/build-image.js';
 import { trialTitle } from '../shared/step-titles.js';
 import { checkMarker } from './marker-check.js';
 import { pullMarker } from './stack-state.js';
-import { openPendingDeploy, type PendingDeploy } from './pending-deploy.js';
+import { hasPassedInReview, observeForRules, surveyOf, type PendingDeploy, type RulePart } from './pending-deploy.js';
 import { hold } from '../protection/protect.js';
 import { closeArchivesToRestore, forgetLostCluster } from '../backups/pending-restore.js';
 import { rules, type RuleName } from './rules.js';
 import { repairLogins, tryStore } from './trial.js';
+import { decide } from '../upgrade/decide.js';
 import { settleUpgrade } from '../upgrade/settle.js';
 import { recordGivenUp } from '../machines/leftovers.js';
 import { holdMachinesForRun } from '../machines/lock.js';
+import { checkMachines } from '../machines/preflight.js';
 import { tryPorts } from '../machines/try-ports.js';
-import { recordVersion, refuseNewerCluster } from '../shared/version.js';
+import { isVersionRecorded, recordVersion, refuseNewerIn } from '../shared/version.js';
 import { allOf, walkRules, type Rule, type RuleFindings } from './walk-rules.js';
 import type { Tools } from '../shared/tools.js';
 import { findUnheld } from '../../migrations/missing-holders.js';
 import { repairBeforeRoll } from '../../migrations/replication-role.js';
+
+/** A hook also observes what it has to fetch for the later hooks. */
+type Deploy = PendingDeploy & Tools & { readonly seen: Observation<RulePart | 'secrets' | 'tls'> };
+
+type Given = Pick<Deploy, 'cluster' | 'docker' | 'report' | 'marker' | 'ofMachines'>;
 
 /** Seconds to wait for the first caller to build and try the image. */
 const patience = 3_600;
@@ -56,35 +66,47 @@ export async function checkAndPrepareDeploy(
   const { prefix } = cluster;
   const settings = trialHash(cluster);
   const run = ownerOfRun();
-  await withStepLock(
-    prefix,
-    'trial',
-    async () =>
-      withOneReading(async () => {
-        const { tried } = readRecord(recordPath(projectDirectory, prefix));
-        if (tried?.settings === settings && tried.run?.pid === run.pid && tried.run.started === run.started) {
-          if (tried.problem !== undefined) throw new UserError(tried.problem);
-          return;
-        }
-        // not noted in the record, which a newer version may have written
-        await refuseNewerCluster(prefix, tools.docker);
-        try {
-          await actBetweenRules(cluster, tools);
-          recordMachines(cluster);
-          changeRecord(prefix, { tried: { settings, run } });
-        } catch (error) {
-          changeRecord(prefix, { tried: { settings, problem: messageOf(error), run } });
-          throw error;
-        }
-      }),
-    patience,
-  );
+  const checkOnce = async () => {
+    const { tried } = readRecord(recordPath(projectDirectory, prefix));
+    if (tried?.settings === settings && tried.run?.pid === run.pid && tried.run.started === run.started) {
+      if (tried.problem !== undefined) throw new UserError(tried.problem);
+      return;
+    }
+    const marker = once(async () => pullMarker(cluster));
+    // the state is read meanwhile, and its rule reports a failure
+    marker().catch(() => undefined);
+    const [seen, ofMachines] = await Promise.all([look(cluster, tools), checkMachines(cluster, tools.docker)]);
+    // not noted in the record, which a newer version may have written
+    refuseNewerIn(seen);
+    try {
+      await actBetweenRules(await pendingDeploy({ cluster, ...tools, marker, ofMachines }, seen));
+      recordMachines(cluster);
+      changeRecord(prefix, { tried: { settings, run } });
+    } catch (error) {
+      changeRecord(prefix, { tried: { settings, problem: messageOf(error), run } });
+      throw error;
+    }
+  };
+  await withStepLock(prefix, 'trial', checkOnce, patience);
 }
 
-async function actBetweenRules(cluster: HookCluster, tools: Tools): Promise<void> {
-  const { docker, report } = tools;
-  const { prefix } = cluster;
-  let deploy = openPendingDeploy({ cluster, ...tools, deleted: [], marker: async () => pullMarker(cluster) });
+async function look({ prefix, server }: HookCluster, { docker }: Tools): Promise<Deploy['seen']> {
+  return observeForRules(prefix, server.image, docker, ['secrets', 'tls']);
+}
+
+/** @param observed @default - the cluster is observed again */
+async function pendingDeploy(given: Given, observed?: Deploy['seen']): Promise<Deploy> {
+  const seen = observed ?? (await look(given.cluster, given));
+  const survey = await surveyOf({ ...given, seen });
+  const trial = hasPassedInReview(given.cluster) ? async () => Promise.resolve(merged()) : survey.trial;
+  return { ...given, ...survey, seen, trial, deleted: [] };
+}
+
+/** It observes the cluster again only after it has taken the lock, settled an upgrade or built the image. */
+async function actBetweenRules(first: Deploy): Promise<void> {
+  const { cluster, docker, report } = first;
+  const tools = { docker, report };
+  let deploy = first;
   const waiting = [...rules];
   /** Applies the rules that have not been applied, up to `last` or else to the end. */
   const pass = async (last?: RuleName) => {
@@ -95,56 +117,77 @@ async function actBetweenRules(cluster: HookCluster, tools: Tools): Promise<void
   };
 
   await pass('machines');
-  await holdMachinesForRun(cluster, docker);
+  if (await holdMachinesForRun(cluster, docker)) deploy = await pendingDeploy(deploy);
   const ofMarker = await pass('marker');
-  await followMarker(ofMarker, deploy, report);
+  await followMarker(ofMarker, deploy);
   await pass('leaving');
-  // an unfinished first deploy has no data, and stays free to be destroyed
-  const { firstDeploy } = readRecord(recordPath(projectDirectory, prefix));
-  const unheld = firstDeploy?.finished === false ? undefined : await findUnheld(cluster, docker);
-  if (unheld !== undefined) await hold(unheld, [], tools);
-  const objects = await deploy.objects();
-  await settleUpgrade(prefix, objects, tools);
+  await holdVolumes(deploy);
+  if (isUpgradeUnsettled(deploy.seen)) {
+    await settleUpgrade(cluster.prefix, deploy.seen.objects, tools);
+    deploy = await pendingDeploy(deploy);
+  }
   await pass('host');
-  const ends = await deploy.ends();
-  recordGivenUp(cluster, ends);
-  if (await deploy.isTrialDue()) {
+  recordGivenUp(cluster, deploy.ends);
+  if (!deploy.isBuilt) {
     await buildImage(cluster.server, tools);
-    deploy = { ...deploy, isBuilt: async () => Promise.resolve(true) };
     // a new machine can take part in the lock, and listen, only with the image
     await holdMachinesForRun(cluster, docker);
+    deploy = { ...(await pendingDeploy(deploy)), isTrialDue: true };
     // and a volume without a server can be read only with an image
-    if (ofMarker.marked?.kind === 'unknown')
-      await followMarker(enforce(await checkMarker(deploy), report), deploy, report);
-    if (ends.some(({ isNew }) => isNew))
-      await report.step("the machines reach each other's ports", async () => {
-        enforce(await tryPorts(cluster, ends), report);
-      });
-    const isRestoreDue = await closeArchivesToRestore(cluster, docker);
-    deploy = { ...deploy, isRestoreDue: async () => Promise.resolve(isRestoreDue) };
+    if (ofMarker.marked?.kind === 'unknown') await followMarker(enforce(await checkMarker(deploy), report), deploy);
+  }
+  if (deploy.isTrialDue) {
+    await tryNewMachines(deploy);
+    await closeArchivesToRestore(cluster, docker);
     await pass('own backups');
     // the quickest trial comes first
-    enforce(await tryStore(cluster, tools, (await deploy.site()).following?.archive), report);
+    enforce(await tryStore(cluster, tools, siteIfKnown(deploy.seen).following?.archive), report);
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
     if (cluster.poolers !== undefined) await buildCompanionImage(cluster, 'pooler', tools);
     if (exportersOf(cluster).length > 0) await buildCompanionImage(cluster, 'exporter', tools);
     await report.step(trialTitle, async () => pass('settings'));
-    await repairLogins(cluster, tools);
+    await repairLogins(cluster, deploy.seen.objects, tools);
   }
   await pass('site');
-  // the hooks that follow need them, and would fail half-way
-  await refreshSecrets(docker, prefix, cluster.server.image);
-  await copyTls(prefix, docker);
+  await fetchSecrets(deploy);
   const { restore } = await pass();
   // the hooks that follow would wait for the lost cluster's leader
-  if (restore?.acts === true) forgetLostCluster(prefix);
-  // after all rules, so that a refused deploy does not lock the former version out
-  await recordVersion(cluster, tools);
-  const unrepaired = await repairBeforeRoll(prefix, objects.containers);
+  if (restore?.acts === true) forgetLostCluster(cluster.prefix);
+  await prepareServers(deploy);
+}
+
+function isUpgradeUnsettled(seen: Deploy['seen']): boolean {
+  return mayBeUpgraded(seen.prefix, seen.objects) && decide(dataVersionsIn(seen)).kind !== 'nothing';
+}
+
+async function holdVolumes({ cluster, docker, report }: Deploy): Promise<void> {
+  // an unfinished first deploy has no data, and stays free to be destroyed
+  const unheld = isFirstDeployUnfinished(cluster.prefix) ? undefined : await findUnheld(cluster, docker);
+  if (unheld !== undefined) await hold(unheld, [], { docker, report });
+}
+
+async function tryNewMachines({ cluster, ends, report }: Deploy): Promise<void> {
+  if (!ends.some(({ isNew }) => isNew)) return;
+  await report.step("the machines reach each other's ports", async () => {
+    enforce(await tryPorts(cluster, ends), report);
+  });
+}
+
+/** The hooks that follow need the secrets and the certificates in this checkout, and would fail half-way. */
+async function fetchSecrets({ cluster: { prefix, server }, docker, seen }: Deploy): Promise<void> {
+  await refreshSecrets(docker, prefix, server.image, seen);
+  const tls = tlsIn(seen);
+  // the observation has waited only for a majority
+  keepTls(prefix, tls.silent.length === 0 ? tls : await findTls(prefix, docker));
+}
+
+/** Call it after all rules, so that a refused deploy does not lock the former version out. */
+async function prepareServers({ cluster, docker, report, seen }: Deploy): Promise<void> {
+  if (!isVersionRecorded(cluster, seen)) await recordVersion(cluster, { docker, report });
+  const unrepaired = await repairBeforeRoll(cluster.prefix, seen.objects.containers);
   if (unrepaired !== undefined) report.note(unrepaired);
   // the servers that leave may be the only ones with the newest copies
-  if (serverVolumes(prefix, objects).some(({ id }) => !(id in cluster.definitions)))
-    await spreadServerRecords(prefix, docker);
+  if (seen.servers.some(({ id }) => !(id in cluster.definitions))) await spreadServerRecords(cluster.prefix, docker);
 }
 
 /** Stops the deploy at a refusal, and at a check without an answer. Notes the rest. */
@@ -159,11 +202,11 @@ function enforce(found: RuleFindings, report: Report, { isBare = false }: Pick<R
 }
 
 /** Gives the marker's id to servers that lack it, or forgets the cluster that an empty one replaces. */
-async function followMarker({ marked }: RuleFindings, deploy: PendingDeploy, report: Report): Promise<void> {
+async function followMarker({ marked }: RuleFindings, deploy: Deploy): Promise<void> {
   const { prefix } = deploy.cluster;
   const marker = await deploy.marker();
   if (marker !== undefined && marked?.kind === 'unmarked') await writeIdentity(prefix, marker.id, deploy.docker);
   if (marked?.kind !== 'empty') return;
-  report.note(`no server has data, and beginEmpty is new: cluster ${prefix} begins with an empty database`);
+  deploy.report.note(`no server has data, and beginEmpty is new: cluster ${prefix} begins with an empty database`);
   forgetLostCluster(prefix);
 }

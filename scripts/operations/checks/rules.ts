@@ -2,6 +2,9 @@
  * The rules by which a deploy is refused before any server is touched, in order. The hooks apply them
  * (prepare-deploy.ts), and so does plan review, also from the state alone (plan-checks.ts).
  *
+ * A rule decides from one observation of the cluster (pending-deploy.ts). Those that are `async` also try something, such
+ * as the settings in a temporary container, or read what no observation holds, such as the backup store.
+ *
  * Three checks are no rows. For each, the hook and the review call the same function:
  * - isNewerCluster() also stops a destroy and every command, and comes before a hook writes what the rules have found.
  * - findObstacles(), for objects that the state lacks, holds only after Guard has swept those of a killed first deploy.
@@ -11,11 +14,11 @@
 import { fileProblems } from '../../../cluster/declared-packages.js';
 import { isActive } from '../../../cluster/hosts.js';
 import { activeEngines } from '../../access/engines.js';
-import { ifMajority } from '../../access/server-records.js';
+import { RecordsUnansweredError } from '../../access/server-records.js';
+import { siteIfKnown } from '../../access/site.js';
 import { requestedRestore } from '../backups/pending-restore.js';
-import { compareHeartbeat } from '../settings/heartbeat-url.js';
+import { heartbeatChangeIn } from '../settings/heartbeat-url.js';
 import { findForeignFiles } from '../machines/package-files.js';
-import { checkMachines } from '../machines/preflight.js';
 import { siteRefusal } from '../sites/rules.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { checkBackupChoice, lacksBackupChoice } from './backup-check.js';
@@ -25,9 +28,8 @@ import { checkRestore, checkSource } from './first-data-checks.js';
 import { checkHost } from './host-check.js';
 import { checkMarker } from './marker-check.js';
 import { checkOwnBackups } from './own-backups-check.js';
-import { trySettings } from './trial.js';
-import type { Rule } from './walk-rules.js';
-import { afresh } from '../../lib/one-reading.js';
+import type { PendingDeploy } from './pending-deploy.js';
+import type { Declared, Rule } from './walk-rules.js';
 
 const table = [
   {
@@ -36,7 +38,7 @@ const table = [
     concerns: ({ server }) => server.packageFiles !== undefined,
     needs: [],
     gives: 'files',
-    check: async ({ cluster }) => Promise.resolve({ refusals: fileProblems(cluster.server.packageFiles) }),
+    check: ({ cluster }: Declared) => ({ refusals: fileProblems(cluster.server.packageFiles) }),
   },
   {
     name: 'machines',
@@ -44,14 +46,14 @@ const table = [
     concerns: ({ machines }) => machines !== undefined,
     needs: ['docker'],
     gives: 'machines',
-    check: async ({ cluster, docker }) => checkMachines(cluster, docker),
+    check: ({ ofMachines }: PendingDeploy) => ofMachines,
   },
   {
     name: 'package architecture',
     about: 'the architecture of the files in packages',
     concerns: ({ server }) => server.packageFiles !== undefined,
     needs: ['machines'],
-    check: async ({ cluster, docker }) => ({
+    check: async ({ cluster, docker }: PendingDeploy) => ({
       refusals: await findForeignFiles(cluster.server, activeEngines(docker).engines),
     }),
   },
@@ -61,19 +63,21 @@ const table = [
     about: 'the removal of machines',
     concerns: ({ machines = [] }) => !machines.every(isActive),
     needs: ['machines', 'servers'],
-    check: async ({ cluster, docker }) => ({ refusals: await markedRefusals(cluster, docker) }),
+    check: async ({ cluster, docker }: PendingDeploy) => ({ refusals: await markedRefusals(cluster, docker) }),
   },
   {
     name: 'heartbeat',
     about: 'the URL of the heartbeat',
     concerns: ({ heartbeat }) => heartbeat !== undefined,
     needs: ['machines', 'servers'],
-    check: async ({ cluster, docker }) => {
-      // this deploy may be the one that brings the servers back
-      const compared = await ifMajority(compareHeartbeat(cluster, docker));
-      if (compared === undefined)
+    check: ({ cluster, seen }: PendingDeploy) => {
+      try {
+        return { refusals: [heartbeatChangeIn(cluster, seen).refusal ?? []].flat() };
+      } catch (error) {
+        if (!(error instanceof RecordsUnansweredError)) throw error;
+        // this deploy may be the one that brings the servers back
         return { unchecked: ['Whether the servers have the URL of the heartbeat: no majority of them answers.'] };
-      return { refusals: [compared.refusal ?? []].flat() };
+      }
     },
   },
   {
@@ -103,20 +107,20 @@ const table = [
     about: 'the settings',
     needs: ['data', 'image'],
     withoutImage: 'Whether the image builds, and PostgreSQL starts in it with these settings: it is not built yet.',
-    check: async (deploy) => ((await deploy.isTrialDue()) ? trySettings(deploy.cluster, deploy) : {}),
+    check: async ({ isTrialDue, trial }: PendingDeploy) => (isTrialDue ? trial() : {}),
   },
   {
     name: 'site',
     about: "the cluster's part among sites",
     needs: ['data'],
-    check: async ({ cluster, site }) => ({ refusals: [siteRefusal(cluster, await site()) ?? []].flat() }),
+    check: ({ cluster, seen }: PendingDeploy) => ({ refusals: [siteRefusal(cluster, siteIfKnown(seen)) ?? []].flat() }),
   },
   {
     name: 'certificate',
     about: 'the certificate',
     concerns: ({ tls }) => tls?.certificate !== undefined,
     needs: ['data'],
-    check: async (deploy) => tryTls(deploy.cluster, deploy, await deploy.isBuilt()),
+    check: async (deploy: PendingDeploy) => tryTls(deploy.cluster, deploy, deploy.isBuilt),
   },
   // late, and never taken from an earlier deploy: the data changes, also during a build
   { name: 'data', about: 'what the data needs', needs: ['data'], check: checkData },
@@ -136,8 +140,7 @@ const table = [
     concerns: (cluster) => requestedRestore(cluster) !== undefined,
     needs: ['servers'],
     isBare: true,
-    // the deploy forgets the lost cluster by its answer
-    check: async (deploy) => afresh(async () => checkRestore(deploy)),
+    check: checkRestore,
   },
 ] as const satisfies readonly Rule[];
 

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume, volumeName } from '../../../cluster/topology.js';
 import { archiveFor, currentArchive, keepsItsBucket, sameLocation, type Archive } from '../../state/archives.js';
-import type { Docker } from '../../access/docker.js';
+import type { ClusterObjects, Docker } from '../../access/docker.js';
 import type { Engine } from '../../access/engine.js';
 import { declarationRecord } from '../../access/declaration-record.js';
 import { ifMajority, readServerRecords } from '../../access/server-records.js';
@@ -29,9 +29,12 @@ const volumeDeadline = 60_000;
 const storeLimits = { inUse: 30_000, new: 240_000 };
 
 /** Starts PostgreSQL in a container of its own, and changes nothing. @throws UserError when Docker does not answer */
-export async function trySettings(cluster: HookCluster, { docker }: Omit<Tools, 'report'>): Promise<Findings> {
+export async function trySettings(
+  cluster: HookCluster,
+  { containers, volumes }: ClusterObjects,
+  docker: Docker,
+): Promise<Findings> {
   const { image, memory, environment } = cluster.server;
-  const { containers, volumes } = await docker.objects(cluster.prefix);
   const input = cluster.reloadable === '' ? '' : `${cluster.reloadable}\n`;
   const present = cluster.nodes.filter(({ volume }) => volumes.includes(volume));
   // each server has certificates of its own, and without containers only the data tells its version of PostgreSQL
@@ -147,8 +150,11 @@ export async function hasNewBucket({ prefix, nodes, machines, backup }: HookClus
  * Sends the reloadable settings early to servers that refuse logins, because their current settings may be the cause.
  * The other servers get them after the rolling update, since the settings may need the new image.
  */
-export async function repairLogins({ prefix, reloadable }: HookCluster, { docker, report }: Tools): Promise<void> {
-  const { containers } = await docker.objects(prefix);
+export async function repairLogins(
+  { reloadable }: HookCluster,
+  { containers }: ClusterObjects,
+  { docker, report }: Tools,
+): Promise<void> {
   const running = containers.filter(({ status }) => status === 'running');
   await Promise.all(
     running.map(async ({ container }) => {

@@ -1,16 +1,17 @@
 /** Finds out for plan review whether the cluster is newer than the program that has made the plan. Read-only. */
 import { programVersion } from '../../../base/version.mjs';
-import { openDocker } from '../../access/docker.js';
+import type { Observation } from '../../access/observation.js';
 import { UserError } from '../../lib/errors.js';
 import type { ClusterChanges } from '../../plan/changes.js';
-import { isNewerCluster, readClusterVersion } from '../shared/version.js';
+import { clusterVersionIn, isNewerCluster } from '../shared/version.js';
 
 export async function checkVersion(
   prefix: string,
+  look: () => Promise<Observation<'version'>>,
   { version: { after: program = programVersion() } }: ClusterChanges,
 ): Promise<{ newer?: string; unknown?: string[] }> {
   try {
-    const cluster = await readClusterVersion(prefix, openDocker());
+    const cluster = clusterVersionIn(await look());
     if (!isNewerCluster(cluster, program)) return {};
     return {
       newer: `Cluster ${prefix} has version ${cluster}, which ${program} refuses to change. Get pgraft-cluster ${cluster} or newer.`,

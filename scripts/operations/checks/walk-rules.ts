@@ -1,12 +1,11 @@
 /** Applies rules of a deploy in their order, and names those that it cannot apply. Read-only. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { isPassive } from '../../access/site.js';
+import { isPassive, siteIfKnown } from '../../access/site.js';
 import { list } from '../../plan/format.js';
 import type { ReviewInput } from '../../plan/situation.js';
 import { merged, type Findings } from '../../preflight/findings.js';
 import type { Restart } from './obstacles.js';
 import type { PendingDeploy } from './pending-deploy.js';
-import { onlyReading } from '../../lib/one-reading.js';
 
 /**
  * Each includes the first:
@@ -20,22 +19,31 @@ import { onlyReading } from '../../lib/one-reading.js';
  */
 type Need = 'docker' | 'files' | 'machines' | 'servers' | 'data' | 'image' | 'primary';
 
-export interface Rule {
+/** All that the review from the state alone knows of a deploy. */
+export type Declared = Pick<PendingDeploy, 'cluster'>;
+
+/** Changes nothing of the cluster, and writes no file. @throws UserError when Docker does not answer */
+type Check<Known> = (deploy: Known) => RuleFindings | Promise<RuleFindings>;
+
+/** Without any need, the review from the state alone applies it too. */
+type RuleOfDeclaration = Description & { readonly needs: readonly []; readonly check: Check<Declared> };
+
+export type Rule =
+  | RuleOfDeclaration
+  | (Description & { readonly needs: readonly [Need, ...Need[]]; readonly check: Check<PendingDeploy> });
+
+interface Description {
   readonly name: string;
   /** Completes "Whether the deploy accepts". */
   readonly about: string;
   /** @default - it concerns every declaration */
   readonly concerns?: (cluster: HookCluster) => boolean;
-  /** Without any, the review from the state alone applies it too. */
-  readonly needs: readonly Need[];
   /** What later rules have, unless this one refuses or is not checked. */
   readonly gives?: Need;
   /** Replaces the usual sentence while the image is not built. */
   readonly withoutImage?: string;
   /** A hook's error is the refusal alone, without "no server was changed". @default false */
   readonly isBare?: boolean;
-  /** Changes nothing of the cluster, and writes no file. @throws UserError when Docker does not answer */
-  readonly check: (deploy: PendingDeploy) => Promise<RuleFindings>;
 }
 
 export interface RuleFindings
@@ -52,29 +60,49 @@ export type AllFindings = RuleFindings & Findings & Required<Pick<RuleFindings, 
 
 const unbuilt = 'the image is not built yet';
 
-/** @param unasked why Docker is not asked. @default - it is */
-export async function walkRules(rules: readonly Rule[], deploy: PendingDeploy, unasked?: string): Promise<AllFindings> {
+/** The rules of `all` that concern the declaration. Pure. */
+export function concerning(all: readonly Rule[], cluster: HookCluster): Rule[] {
+  return all.filter(({ concerns }) => concerns?.(cluster) ?? true);
+}
+
+export async function walkRules(rules: readonly Rule[], deploy: PendingDeploy): Promise<AllFindings> {
   const found: RuleFindings[] = [];
   const lacking = new Map<Need, string>();
   const skipped = new Map<string, Rule[]>();
-  const whyNot = async ({ needs }: Rule) => {
-    if (needs.length === 0) return undefined;
-    const why = unasked ?? needs.map((need) => lacking.get(need)).find((one) => one !== undefined);
-    return why ?? (needs.includes('image') && !(await deploy.isBuilt()) ? unbuilt : undefined);
-  };
-  for (const rule of rules.filter(({ concerns }) => concerns?.(deploy.cluster) ?? true)) {
-    let why = await whyNot(rule);
+  for (const rule of concerning(rules, deploy.cluster)) {
+    const needs: readonly Need[] = rule.needs;
+    let why = needs.map((need) => lacking.get(need)).find((one) => one !== undefined);
+    if (needs.includes('image') && !deploy.isBuilt) why ??= unbuilt;
     if (why !== undefined) found.push({ lacksRule: true });
     if (why === unbuilt && rule.withoutImage !== undefined) found.push({ unchecked: [rule.withoutImage] });
     else if (why !== undefined) skipped.set(why, [...(skipped.get(why) ?? []), rule]);
-    else if (!rule.needs.includes('primary') || !isPassive(await deploy.site())) {
-      const own = await onlyReading(async () => rule.check(deploy));
+    else if (!needs.includes('primary') || !isPassive(siteIfKnown(deploy.seen))) {
+      const own = await rule.check(deploy);
       found.push(own);
       if ((own.refusals ?? []).length > 0) why = 'it refuses before it gets there';
     }
     if (why !== undefined && rule.gives !== undefined) lacking.set(rule.gives, why);
   }
   return allOf([...found, { unchecked: [...skipped].map(([why, some]) => uncheckedSentence(some, why)) }]);
+}
+
+/** Applies the rules that need nothing, and names the others. @param why Docker is not asked */
+export async function walkWithoutDocker(
+  rules: readonly Rule[],
+  cluster: HookCluster,
+  why: string,
+): Promise<AllFindings> {
+  const due = concerning(rules, cluster);
+  const found = await Promise.all(due.filter(needsNothing).map(async ({ check }) => check({ cluster })));
+  const skipped = due.filter((rule) => !needsNothing(rule));
+  return allOf([
+    ...found,
+    skipped.length === 0 ? {} : { unchecked: [uncheckedSentence(skipped, why)], lacksRule: true },
+  ]);
+}
+
+function needsNothing(rule: Rule): rule is RuleOfDeclaration {
+  return rule.needs.length === 0;
 }
 
 export function uncheckedSentence(rules: readonly Rule[], why: string): string {

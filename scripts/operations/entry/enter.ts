@@ -1,13 +1,15 @@
 /** The way into a command that changes a cluster: the locks in their one order, the version, and the mode. */
-import { answeringObjects, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
-import { readMode, type ModeReading } from '../../access/mode.js';
+import { openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
+import { modeIn, readMode, type ModeReading } from '../../access/mode.js';
+import { observe, type Observation } from '../../access/observation.js';
+import { hasMajorityOfRecords } from '../../access/server-records.js';
 import { noCancellation, withCancellation, type Cancellation } from '../../lib/cancellation.js';
-import { unlessRefusal, UserError } from '../../lib/errors.js';
+import { isRefusal, unlessRefusal, UserError } from '../../lib/errors.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
 import { expectDisks } from '../machines/disk-checks.js';
 import { lockMachines } from '../machines/lock.js';
 import type { Lock } from '../machines/take-lock.js';
-import { refuseNewerCluster } from '../shared/version.js';
+import { hasMajorityOfVersions, refuseNewerCluster, refuseNewerIn } from '../shared/version.js';
 import { commandModes, refusalOf, type Command } from './command-modes.js';
 
 interface Entry {
@@ -25,16 +27,20 @@ type Work<T> = (cancellation: Cancellation, lock: Pick<Lock, 'retake'>) => Promi
 /** Returns the work. It runs between the two locks, so that its failure leaves no directory. */
 type Prepare<T> = () => Work<T> | Promise<Work<T>>;
 
+/** What the running servers have answered. It does not wait for more than a majority of them. */
+export type Admitted = Observation<'records' | 'version'>;
+
 /** withLocks(), and admit() under the first lock. @throws as those do; nothing was changed */
 export async function enter<T>(command: Command, entry: Entry, work: Work<T>): Promise<T> {
   return prepareAndEnter(command, entry, () => work);
 }
 
-export async function prepareAndEnter<T>(command: Command, entry: Entry, prepare: Prepare<T>): Promise<T> {
-  return withLocks(entry, async () => {
-    await admit(command, entry.prefix, entry.docker ?? openDocker());
-    return prepare();
-  });
+export async function prepareAndEnter<T>(
+  command: Command,
+  entry: Entry,
+  prepare: (seen: Admitted) => ReturnType<Prepare<T>>,
+): Promise<T> {
+  return withLocks(entry, async () => prepare(await admit(command, entry.prefix, entry.docker ?? openDocker())));
 }
 
 /**
@@ -76,32 +82,39 @@ const replacingData: readonly Command[] = ['start', 'deploy', 'recover', 'restor
  *
  * @throws UserError if the cluster is newer, `command` does not run in its mode, or it needs a disk that is not mounted
  */
-export async function admit(command: Command, prefix: string, docker: Docker): Promise<void> {
-  const objects = await answeringObjects(prefix, docker);
-  const [, refusal] = await Promise.all([
-    refuseNewerCluster(prefix, docker, objects),
-    findRefusal(command, prefix, docker, objects),
-    replacingData.includes(command) ? expectDisks(prefix, docker, objects) : undefined,
-  ]);
+export async function admit(command: Command, prefix: string, docker: Docker): Promise<Admitted> {
+  const isEnough = (seen: Admitted) => hasMajorityOfRecords(seen) && hasMajorityOfVersions(seen);
+  const seen = await observe(prefix, docker, { parts: ['records', 'version'], onlyRunning: true, isEnough });
+  // the version is worth temporary containers for the volumes of stopped servers, and the mode is not
+  if (hasMajorityOfVersions(seen)) refuseNewerIn(seen);
+  else await refuseNewerCluster(prefix, docker, seen.objects);
+  if (replacingData.includes(command)) await expectDisks(prefix, docker, seen.objects);
+  const refusal = refusalOf(command, prefix, modeIfKnown(seen));
   if (refusal !== undefined) throw new UserError(refusal);
+  return seen;
 }
 
 /**
  * Why `command` does not run in the cluster's mode. It asks nothing for a command that runs in every mode, and starts
  * no temporary container. What cannot be read is left to the command, which can say more about it.
  */
-export async function findRefusal(
-  command: Command,
-  prefix: string,
-  docker: Docker,
-  objects?: ClusterObjects,
-): Promise<string | undefined> {
+export async function findRefusal(command: Command, prefix: string, docker: Docker): Promise<string | undefined> {
   if (Object.values(commandModes[command]).every((rule) => rule === 'run')) return undefined;
-  return refusalOf(command, prefix, await readModeIfKnown(prefix, docker, objects));
+  return refusalOf(command, prefix, await readModeIfKnown(prefix, docker));
 }
 
 /** From the servers that run. What cannot be read is the mode `unknown`. */
 export async function readModeIfKnown(prefix: string, docker: Docker, objects?: ClusterObjects): Promise<ModeReading> {
-  const reading = await readMode(prefix, docker, { objects, onlyRunning: true }).catch(unlessRefusal);
-  return reading ?? { mode: 'unknown', isHalfway: false, site: {} };
+  return (await readMode(prefix, docker, { objects, onlyRunning: true }).catch(unlessRefusal)) ?? unknownMode;
 }
+
+function modeIfKnown(seen: Observation<'records'>): ModeReading {
+  try {
+    return modeIn(seen);
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    return unknownMode;
+  }
+}
+
+const unknownMode: ModeReading = { mode: 'unknown', isHalfway: false, site: {} };

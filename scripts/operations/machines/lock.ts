@@ -12,7 +12,6 @@ import { programDirectory } from '../../lib/paths.js';
 import { isTearingDown, terraformOfRun } from '../../lib/processes.mjs';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { withStepLock } from '../../lib/step-lock.js';
-import { afresh, endReading } from '../../lib/one-reading.js';
 import { holdCluster, isLockUnusable, lostLockText } from './hold-lock.js';
 import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
 import { holderHere } from './lock-container.js';
@@ -42,9 +41,7 @@ export async function withMachines<T>(
 /** Like withMachines(), for a caller that releases the lock itself. */
 export async function lockMachines(prefix: string, what: string, docker: Engines = openEngines()): Promise<Lock> {
   outliveOutput();
-  const lock = await afresh(async () =>
-    holdCluster(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error),
-  );
+  const lock = await holdCluster(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error);
   void lock.lost.then(() => {
     console.error(`error: ${lostLockText(prefix, what)}`);
     process.kill(process.pid, 'SIGTERM');
@@ -55,21 +52,22 @@ export async function lockMachines(prefix: string, what: string, docker: Engines
 /**
  * For a hook: holds the lock until its Terraform ends. A further call takes the machines that have got an image since.
  *
+ * @returns whether it has taken anything. What was read of the cluster before that may be out of date
  * @throws as withMachines
  */
-export async function holdMachinesForRun({ prefix, machines }: HookCluster, docker: Docker): Promise<void> {
+export async function holdMachinesForRun({ prefix, machines }: HookCluster, docker: Docker): Promise<boolean> {
   // the keeper has the warning
   const unlessUnusable = (error: unknown) => {
     if (machines === undefined && isLockUnusable(error)) return true;
     throw error;
   };
   const hold = async () => {
-    if (!(await hasFreeParts(prefix, docker).catch(unlessUnusable))) return;
+    if (!(await hasFreeParts(prefix, docker).catch(unlessUnusable))) return false;
     const what = isTearingDown(terraformOfRun()) ? 'a destroy' : 'a deploy';
     await startKeeper({ prefix, machines, holder: holderHere(what, ownerOfRun()) });
-    endReading();
+    return true;
   };
-  await afresh(async () => withStepLock(prefix, 'machines', hold));
+  return withStepLock(prefix, 'machines', hold);
 }
 
 /** The keeper outlives this hook. It has none of the hook's pipes, for whose end Terraform waits. */

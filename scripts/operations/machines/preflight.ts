@@ -29,12 +29,10 @@ const info = z.object({
   SecurityOptions: z.array(z.string()).nullish(),
 });
 
+export type MachineFindings = Findings & { readonly remarks?: readonly string[] };
+
 /** Without `hosts` it finds nothing. A machine that does not answer is a refusal, not an error. */
-export async function checkMachines(
-  cluster: HookCluster,
-  docker: Docker,
-  reach = reachFrom,
-): Promise<Findings & { readonly remarks?: readonly string[] }> {
+export async function checkMachines(cluster: HookCluster, docker: Docker, reach = reachFrom): Promise<MachineFindings> {
   const { prefix, machines } = cluster;
   if (machines === undefined) return merged();
   const answers = await Promise.all(

@@ -3,7 +3,8 @@ import * as z from 'zod';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { projectEnvironment } from '../../../cluster/settings/load.js';
 import type { Docker } from '../../access/docker.js';
-import { readServerRecords, writeServerRecord, type RecordKind } from '../../access/server-records.js';
+import type { Observation } from '../../access/observation.js';
+import { observeRecords, recordsIn, writeServerRecord, type RecordKind } from '../../access/server-records.js';
 import { orUndefined, UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Tools } from '../shared/tools.js';
@@ -23,13 +24,18 @@ interface Comparison {
   readonly change?: { readonly url?: string };
 }
 
-/** The variable overrides the servers' URL, which is how users change it. Read-only. @throws RecordsUnansweredError */
-export async function compareHeartbeat({ prefix, heartbeat: variable }: Calling, docker: Docker): Promise<Comparison> {
-  const stored = async () => (await readServerRecords(prefix, docker)).get(heartbeatRecord)?.url;
-  if (variable === undefined) return (await stored()) === undefined ? {} : { change: {} };
+/** heartbeatChangeIn() for a caller without an observation. */
+export async function compareHeartbeat(cluster: Calling, docker: Docker): Promise<Comparison> {
+  return heartbeatChangeIn(cluster, await observeRecords(cluster.prefix, docker));
+}
+
+/** The variable overrides the servers' URL, which is how users change it. @throws RecordsUnansweredError */
+export function heartbeatChangeIn({ heartbeat: variable }: Calling, seen: Observation<'records'>): Comparison {
+  const stored = () => recordsIn(seen).get(heartbeatRecord)?.url;
+  if (variable === undefined) return stored() === undefined ? {} : { change: {} };
   const text = projectEnvironment(projectDirectory)[variable]?.trim() ?? '';
   if (text === '') {
-    if ((await stored()) !== undefined) return {};
+    if (stored() !== undefined) return {};
     return {
       refusal: `the URL of the heartbeat is not known; set ${variable} in the environment or in .env, or remove the setting heartbeat`,
     };
@@ -40,7 +46,7 @@ export async function compareHeartbeat({ prefix, heartbeat: variable }: Calling,
     return {
       refusal: `${variable} is not a URL that begins with https:// or http:// and has no spaces; correct it in the environment or in .env. Its value is a secret, and is not shown`,
     };
-  return url === (await stored()) ? {} : { change: { url } };
+  return url === stored() ? {} : { change: { url } };
 }
 
 /** Call it under the cluster's lock. @returns whether the servers have got a new URL @throws UserError */

@@ -8,7 +8,12 @@ import * as z from 'zod';
 import type { Catalog } from '../../../cluster/catalog.js';
 import { declarationRecord } from '../../access/declaration-record.js';
 import type { Docker } from '../../access/docker.js';
-import { readServerRecords, writeServerRecord, type RecordKind } from '../../access/server-records.js';
+import {
+  readServerRecords,
+  writeServerRecord,
+  type RecordKind,
+  type ServerRecords,
+} from '../../access/server-records.js';
 import { removedRoles } from '../../catalog/removed-roles.js';
 
 const removedRecord: RecordKind<readonly string[]> = { name: 'removed-roles', schema: z.array(z.string()).readonly() };
@@ -19,13 +24,17 @@ const declaredRoles = {
   schema: z.object({ catalog: z.object({ roles: z.array(z.object({ name: z.string() })) }).optional() }),
 };
 
-/** The roles that a deploy of `declared` has to lock out. @throws RecordsUnansweredError */
+/** removedRolesIn() for a caller without an observation. @throws RecordsUnansweredError */
 export async function readRemovedRoles(
   prefix: string,
   docker: Docker,
   declared: Catalog | undefined,
 ): Promise<string[]> {
-  const records = await readServerRecords(prefix, docker);
+  return removedRolesIn(await readServerRecords(prefix, docker), declared);
+}
+
+/** The roles that a deploy of `declared` has to lock out. Pure. */
+export function removedRolesIn(records: ServerRecords, declared: Catalog | undefined): string[] {
   const deployed = records.get(declaredRoles)?.catalog?.roles.map(({ name }) => name) ?? [];
   return removedRoles([...deployed, ...(records.get(removedRecord) ?? [])], declared);
 }

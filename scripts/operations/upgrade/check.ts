@@ -3,10 +3,11 @@ import { programVersion } from '../../../base/version.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
 import { downgradeText, newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
-import { hasNewerImage, newestOf, readDataVersions } from '../../access/data-versions.js';
+import { dataVersionsIn, hasNewerImage, newestOf } from '../../access/data-versions.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { withLive, type Live } from '../../access/open.js';
-import { readServerRecords } from '../../access/server-records.js';
+import type { Observation } from '../../access/observation.js';
+import { recordsIn } from '../../access/server-records.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { terminalLine } from '../../lib/terminal-text.js';
@@ -33,22 +34,23 @@ export interface VersionChange {
 
 const same: VersionChange = { refusals: [], upgrades: false, decision: 'nothing' };
 
-/** Read-only. Data without a container, whose version no image tells, is left to the trial. */
-export async function findVersionChange(
-  cluster: HookCluster,
-  objects: ClusterObjects,
-  docker: Docker,
-): Promise<VersionChange> {
+/** False if the declared image and all containers have the oldest version, so that no volume has to be read. Pure. */
+export function mayChangeVersion(image: string, objects: ClusterObjects): boolean {
+  return versionOfImage(image) !== oldestVersion || hasNewerImage(objects);
+}
+
+/** Data without a container, whose version no image tells, is left to the trial. Pure. */
+export function versionChangeIn(cluster: HookCluster, seen: Observation<'dataVersion' | 'records'>): VersionChange {
+  if (!mayChangeVersion(cluster.server.image, seen.objects)) return same;
   const declared = versionOfImage(cluster.server.image);
-  if (declared === oldestVersion && !hasNewerImage(objects)) return same;
-  const servers = await readDataVersions(cluster.prefix, objects, docker, cluster.server.image);
+  const servers = dataVersionsIn(seen);
   const decision = decide(servers);
   if (decision.kind === 'stop') return { ...same, refusals: [decision.reason] };
   const present = newestOf(servers) ?? declared;
   const found = { ...same, decision: decision.kind };
   if (present > declared) return { ...found, refusals: [downgradeText(present, declared)] };
   if (present === declared) return found;
-  const applied = (await readServerRecords(cluster.prefix, docker)).get(declarationRecord);
+  const applied = recordsIn(seen).get(declarationRecord);
   return { ...found, upgrades: true, refusals: declarationRefusals(cluster, applied, programVersion()).map(ofUpgrade) };
 }
 

@@ -175,7 +175,7 @@ describe('a machine without its disk', () => {
 
   it('stops no deploy once it is marked lost', async () => {
     const machines = threeMachines.map((one) => (one.id === 2 ? { ...one, state: 'lost' as const } : one));
-    await expect(admit('deploy', prefix, dockerWith(startedWithout, machines))).resolves.toBeUndefined();
+    await expect(admit('deploy', prefix, dockerWith(startedWithout, machines))).resolves.toBeDefined();
   });
 
   it('is named before the operator chooses the server to recover from', async () => {

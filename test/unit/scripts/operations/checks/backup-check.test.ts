@@ -9,13 +9,13 @@ import type { Marker } from '../../../../../cluster/marker.js';
 import { restoreRequest } from '../../../../../cluster/settings/restore.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { openDocker, type Docker } from '../../../../../scripts/access/docker.js';
-import { openPendingDeploy } from '../../../../../scripts/operations/checks/pending-deploy.js';
 import { rules } from '../../../../../scripts/operations/checks/rules.js';
 import { walkRules } from '../../../../../scripts/operations/checks/walk-rules.js';
 import { settingsForDestroy } from '../../../../../scripts/operations/deploy/destroy-settings.js';
 import { beginFirstDeploy, changeRecord, finishFirstDeploy } from '../../../../../scripts/state/deploy-record.js';
 import { clusterOn, hostsIn, prefix, three, threeMachines } from '../../fake-machines.js';
 import { idleEngines } from '../../fakes.js';
+import { pendingDeploy } from './pending.js';
 
 const s3 = { bucket: 'shop', endpoint: 's3.example.com' };
 const recipients = [await identityToRecipient(await generateIdentity())];
@@ -32,7 +32,7 @@ async function refusalsOf(cluster: HookCluster, { volumes = [], marker }: Found 
     ...openDocker(idleEngines),
     objects: async () => Promise.resolve({ containers: [], volumes, networks: [] }),
   };
-  const deploy = openPendingDeploy({ cluster, docker, deleted: [], marker: async () => Promise.resolve(marker) });
+  const deploy = await pendingDeploy({ cluster, docker, marker: async () => Promise.resolve(marker) });
   const own = rules.filter(({ name }) => name === 'backup choice');
   return (await walkRules(own, deploy)).refusals;
 }

@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../../../cluster/hook-input.js';
+import type { Marker } from '../../../../../cluster/marker.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import type { NodeState } from '../../../../../scripts/access/node-state.js';
+import { observeRecords } from '../../../../../scripts/access/server-records.js';
 import { compareMarker } from '../../../../../scripts/operations/checks/marker-check.js';
 import { container, failed, idleEngines, ok, state, stateLines } from '../../fakes.js';
 import { openDocker, type Docker } from '../../../../../scripts/access/docker.js';
@@ -22,6 +24,10 @@ function server(id: string | undefined | null, answer: NodeState): Docker {
   };
 }
 
+async function compared(declared: HookCluster, marker: Marker, docker: Docker) {
+  return compareMarker({ cluster: declared, docker, seen: await observeRecords(declared.prefix, docker) }, marker);
+}
+
 it.each<[string, Docker, Partial<HookCluster>, boolean, string]>([
   ["the marker's id", server('ours', member), {}, true, 'same'],
   ['another id, whatever is declared', server('theirs', member), restoring, true, 'refused'],
@@ -33,7 +39,7 @@ it.each<[string, Docker, Partial<HookCluster>, boolean, string]>([
   ['a volume that cannot be read', server(null, state()), {}, true, 'unknown'],
 ])('judges a server that has %s', async (_, docker, declared, mayBeginEmpty, kind) => {
   expect(
-    await compareMarker({ ...cluster, ...declared }, { id: 'ours', mayBeginEmpty, objects: [container(1).id] }, docker),
+    await compared({ ...cluster, ...declared }, { id: 'ours', mayBeginEmpty, objects: [container(1).id] }, docker),
   ).toMatchObject({
     kind,
   });
@@ -41,7 +47,7 @@ it.each<[string, Docker, Partial<HookCluster>, boolean, string]>([
 
 it('refuses data without an id where the state knows only the name of the volume', async () => {
   const marker = { id: 'ours', mayBeginEmpty: true, objects: ['pgraft-primary-data', 'on-another-engine'] };
-  expect(await compareMarker({ ...cluster, ...restoring }, marker, server(undefined, member))).toEqual({
+  expect(await compared({ ...cluster, ...restoring }, marker, server(undefined, member))).toEqual({
     kind: 'refused',
     reason: expect.stringContaining('terraform state rm terraform_data.marker') as string,
   });

@@ -4,10 +4,10 @@ import { hookBeginEmptyVariable, type HookCluster } from '../../../../../cluster
 import type { Marker } from '../../../../../cluster/marker.js';
 import { openEngines } from '../../../../../scripts/access/engines.js';
 import { checkOwnBackups } from '../../../../../scripts/operations/checks/own-backups-check.js';
-import { openPendingDeploy } from '../../../../../scripts/operations/checks/pending-deploy.js';
 import { beginFirstDeploy, finishFirstDeploy } from '../../../../../scripts/state/deploy-record.js';
 import { fakeDocker, fakeEngine, ok, silentReport, state, stateLines } from '../../fakes.js';
 import { declared, newHome } from '../tls/world.js';
+import { pendingDeploy } from './pending.js';
 
 const s3 = { bucket: 'backups', endpoint: 'store.example.org', region: 'here', path: '/team' };
 const backup = { ...declared({ backup: {} }).backup, s3 };
@@ -51,14 +51,14 @@ async function checked(listing: readonly string[] | string, given: Given = {}) {
     return typeof listing === 'string' ? { exitCode: 1, stderr: `pgraft-node: ${listing}` } : listing.join('\n');
   });
   const docker = { ...fakeDocker([], () => ok(), { volumes }), ...openEngines(engine) };
-  const deploy = openPendingDeploy({
+  const deploy = await pendingDeploy({
     cluster: { ...base, ...given.cluster },
     docker,
-    deleted: [],
+    isBuilt,
     marker: async () => Promise.resolve(marker),
     ...(!isReview && { report: silentReport() }),
   });
-  return checkOwnBackups({ ...deploy, isBuilt: async () => Promise.resolve(isBuilt) });
+  return checkOwnBackups(deploy);
 }
 
 const refusalOf = async (...given: Parameters<typeof checked>) => (await checked(...given)).refusals?.join();

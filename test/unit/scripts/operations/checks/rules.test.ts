@@ -54,7 +54,7 @@ function requestRestore(site: FakeSite): void {
 function addRule(fields: Partial<Rule>, place = rules.length): void {
   const table = rules as Rule[];
   const check = async () => Promise.resolve({ refusals: ['it is Friday'] });
-  table.splice(place, 0, { name: 'weekday', about: 'the weekday', needs: ['docker'], check, ...fields });
+  table.splice(place, 0, { name: 'weekday', about: 'the weekday', needs: ['docker'], check, ...fields } as Rule);
   onTestFinished(() => void table.splice(place, 1));
 }
 

@@ -30,10 +30,14 @@ function toolsWith(
   return { docker: { ...fakeDocker(containers, () => ok(), { volumes }), ...openEngines(engine) } };
 }
 
+async function tryWith(declared: typeof cluster, { docker }: ReturnType<typeof toolsWith>) {
+  return trySettings(declared, await docker.objects(declared.prefix), docker);
+}
+
 describe('settings are tried', () => {
   it('without a network, with the memory of a server, and with the volume of the first that there is', async () => {
     const asked: string[][] = [];
-    await trySettings(cluster, toolsWith(['pgraft-replica2-data', 'pgraft-replica1-data', 'other'], {}, asked));
+    await tryWith(cluster, toolsWith(['pgraft-replica2-data', 'pgraft-replica1-data', 'other'], {}, asked));
     expect(asked).toHaveLength(1);
     const line = asked[0]?.join(' ');
     expect(line).toMatch(/^run --rm --interactive --network none /);
@@ -45,18 +49,18 @@ describe('settings are tried', () => {
   it('with the volume of every server, where each has certificates', async () => {
     const asked: string[][] = [];
     const tools = toolsWith(['pgraft-replica1-data', 'pgraft-primary-data'], {}, asked);
-    await trySettings({ ...cluster, reloadable: "ssl = 'on'" }, tools);
+    await tryWith({ ...cluster, reloadable: "ssl = 'on'" }, tools);
     const volumes = asked.map((line) => line[line.indexOf('--volume') + 1]?.split(':')[0]);
     expect(volumes).toEqual(['pgraft-primary-data', 'pgraft-replica1-data']);
   });
 
   it('with every volume, where no container tells the version of the data', async () => {
     const asked: string[][] = [];
-    await trySettings(cluster, toolsWith(['pgraft-replica1-data', 'pgraft-primary-data'], {}, asked, []));
+    await tryWith(cluster, toolsWith(['pgraft-replica1-data', 'pgraft-primary-data'], {}, asked, []));
     expect(asked).toHaveLength(2);
   });
 
-  const tried = async (stderr: string) => trySettings(cluster, toolsWith([], { exitCode: 1, stderr }));
+  const tried = async (stderr: string) => tryWith(cluster, toolsWith([], { exitCode: 1, stderr }));
 
   it('and refused with the error of PostgreSQL', async () => {
     const error = "PostgreSQL does not start with ssl = 'on': no";
@@ -81,7 +85,7 @@ describe('servers that refuse logins', () => {
       return name === 'pgraft-replica2' ? failed('pgraft-node: an older one') : ok();
     });
     const report = { ...silentReport(), note: (line: string) => notes.push(line) };
-    await repairLogins(cluster, { docker, report });
+    await repairLogins(cluster, await docker.objects(cluster.prefix), { docker, report });
     expect(told).toEqual(["pgraft-replica1: work_mem = '8MB'\n", "pgraft-replica2: work_mem = '8MB'\n"]);
     expect(notes).toEqual(['pgraft-replica2, settings of PostgreSQL: an older one']);
   });

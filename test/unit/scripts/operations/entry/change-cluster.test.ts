@@ -14,7 +14,6 @@ vi.mock('../../../../../scripts/access/docker.js', () => ({
   openDocker: () => ({ engines: [] }),
   answeringObjects: () => Promise.resolve({ containers: [], volumes: [], networks: [] }),
 }));
-vi.mock('../../../../../scripts/operations/shared/version.js', () => ({ refuseNewerCluster: () => Promise.resolve() }));
 vi.mock('../../../../../scripts/operations/machines/hold-lock.js', () => ({
   holdCluster: () => Promise.resolve({ lost: new Promise(() => undefined), release }),
 }));

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { upgradeRecord, upgradeTasks } from '../../../../../scripts/access/upgrade-record.js';
-import { findVersionChange, previewUpgrade } from '../../../../../scripts/operations/upgrade/check.js';
+import { observeForRules } from '../../../../../scripts/operations/checks/pending-deploy.js';
+import { previewUpgrade, versionChangeIn } from '../../../../../scripts/operations/upgrade/check.js';
 import { settleUpgrade } from '../../../../../scripts/operations/upgrade/settle.js';
 import type { Context } from '../../fake-site.js';
 import { upgradedSystem } from '../../fake-site-upgrade.js';
@@ -475,7 +476,9 @@ describe('what follows an upgrade', () => {
 
 describe('the review of another postgresVersion', () => {
   const review = async ({ world, site }: Rolled, cluster = site.cluster) =>
-    world.command(site, async ({ docker }) => findVersionChange(cluster, await docker.objects('db'), docker));
+    world.command(site, async ({ docker }) =>
+      versionChangeIn(cluster, await observeForRules('db', cluster.server.image, docker)),
+    );
   const with17 = ({ site: { cluster } }: Rolled) => ({
     ...cluster,
     server: { ...cluster.server, image: 'postgres-pgraft:17-0' },
