@@ -13,6 +13,7 @@ import {
   ownName,
   pickLabels,
   type Filters,
+  type ImageStep,
   type LabelNames,
   type Listed,
   type ListedContainer,
@@ -40,6 +41,7 @@ const containerList = z.array(
 );
 const volumeList = z.object({ Volumes: z.array(z.object({ Name: z.string(), Labels })).nullable() });
 const networkList = z.array(z.object({ Id: z.string(), Name: z.string(), Labels }));
+const history = z.array(z.object({ Created: z.number(), CreatedBy: z.string() }));
 const created = z.object({ Id: z.string() });
 const exited = z.object({ Running: z.literal(false), ExitCode: z.int() });
 const headers = { 'Content-Type': 'application/json' };
@@ -112,6 +114,12 @@ export class EngineApi {
 
   async inspectImage(tag: string): Promise<unknown> {
     return this.#get(`/images/${encodeURIComponent(tag)}/json`);
+  }
+
+  async imageHistory(image: string): Promise<ImageStep[]> {
+    const steps = history.parse(await this.#get(`/images/${encodeURIComponent(image)}/history`));
+    // docker prints a tab as a space
+    return steps.map(({ Created, CreatedBy }) => ({ time: Created * 1000, command: CreatedBy.replaceAll('\t', ' ') }));
   }
 
   async info(): Promise<unknown> {

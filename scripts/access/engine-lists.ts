@@ -1,4 +1,4 @@
-/** The lists of an engine's containers, volumes and networks, and how to get them from `docker`. Pure. */
+/** The lists of an engine's containers, volumes, networks and steps of images, and how to get them from `docker`. Pure. */
 
 /** As `--filter` takes them. An object must have all the labels, and match one value of each other filter. */
 export type Filters = Readonly<Partial<Record<'label' | 'name' | 'status' | 'volume' | 'network', readonly string[]>>>;
@@ -19,6 +19,13 @@ export interface ListedContainer<Key extends string = never> extends Listed<Key>
   readonly state: string;
   /** Its image's tag, or the image's id if the tag now names another image. */
   readonly image: string;
+}
+
+/** A step that has built an image. */
+export interface ImageStep {
+  /** Milliseconds since 1970; NaN if the engine does not say. */
+  readonly time: number;
+  readonly command: string;
 }
 
 /** The states of a container that has been started, and has not stopped. */
@@ -56,6 +63,18 @@ export async function networksFromDocker<Key extends string>(
 ): Promise<Listed<Key>[]> {
   const columns = ['.Name', '.ID', ...labelColumns(names)];
   return (await rows(['network', 'ls', '--no-trunc', ...options(filters, columns)])).map((row) => listedIn(row, names));
+}
+
+export async function historyFromDocker(rows: Rows, image: string): Promise<ImageStep[]> {
+  const steps = await rows([
+    'image',
+    'history',
+    '--no-trunc',
+    '--human=false',
+    ...options({}, ['.CreatedAt', '.CreatedBy']),
+    image,
+  ]);
+  return steps.map(([created = '', ...command]) => ({ time: Date.parse(created), command: command.join(' ') }));
 }
 
 /** A container has a further name, with a slash in it, for each link to it. */

@@ -25,9 +25,11 @@ import {
 import { attempt, type Attempt, type EngineApi } from './engine-api.js';
 import {
   containersFromDocker,
+  historyFromDocker,
   networksFromDocker,
   volumesFromDocker,
   type Filters,
+  type ImageStep,
   type LabelNames,
   type Listed,
   type ListedContainer,
@@ -208,6 +210,15 @@ export class Engine {
       ['image', tag],
       async (api) => api.inspectImage(tag).then(() => true),
       async () => (await this.query(['image', 'inspect', '--format', '{{.Id}}', tag], { mayBeAbsent: true })).ok,
+    );
+  }
+
+  /** The newest step comes first. */
+  async imageHistory(image: string): Promise<readonly ImageStep[]> {
+    return this.ask(
+      ['history', image],
+      async (api) => api.imageHistory(image),
+      async () => historyFromDocker(this.rows.bind(this), image),
     );
   }
 

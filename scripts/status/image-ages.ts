@@ -30,11 +30,8 @@ export async function readImageAges(prefix: string, engines: readonly Engine[], 
 
 /** The image's own time would mislead: an image that is built today may have its packages from Docker's cache. */
 async function installationOf({ image, engine }: RunningImage): Promise<number | undefined> {
-  const format = '{{.CreatedAt}}\t{{.CreatedBy}}';
-  // the newest step comes first
-  const steps = await engine.rows(['image', 'history', '--no-trunc', '--human=false', '--format', format, image]);
-  const [created = ''] = steps.findLast(([, ...command]) => installs.test(command.join(' '))) ?? [];
-  const time = Date.parse(created);
+  const steps = await engine.imageHistory(image);
+  const time = steps.findLast(({ command }) => installs.test(command))?.time ?? NaN;
   return Number.isNaN(time) ? undefined : time;
 }
 

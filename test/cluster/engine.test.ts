@@ -51,6 +51,11 @@ describe('the Engine API', () => {
     ['volumes', async (one) => one.volumes({ name: [container] }, labels), listed],
     ['an absent volume', async (one) => one.volumes({ name: [missing] }), []],
     ['networks', async (one) => one.networks({ label: [label] }, labels), listed],
+    [
+      'the steps of an image',
+      async (one) => ({ steps: await one.imageHistory(ensureImage()) }),
+      { steps: expect.arrayContaining([expect.anything()]) as unknown },
+    ],
     ['an image', async (one) => [await one.hasImage(ensureImage())], [true]],
     [
       'a command that fails',
