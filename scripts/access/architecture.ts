@@ -84,6 +84,11 @@ export interface ArchitectureSource {
   readonly query: (text: string) => Promise<readonly SqlRow[]>;
 }
 
+/** Whether readArchitectureChange() would find one. It takes one small query. */
+export async function isArchitectureChanged(query: ArchitectureSource['query']): Promise<boolean> {
+  return (await query(isChangedText))[0]?.['isChanged'] === true;
+}
+
 /**
  * @param deadline milliseconds for going through all databases
  * @returns undefined if the data has not changed its architecture, or does not record it, or if the rebuild has ended
@@ -92,7 +97,7 @@ export async function readArchitectureChange(
   { docker, container, query }: ArchitectureSource,
   deadline: number,
 ): Promise<ArchitectureChange<MovedIndex> | undefined> {
-  if ((await query(isChangedText))[0]?.['isChanged'] !== true) return undefined;
+  if (!(await isArchitectureChanged(query))) return undefined;
   const [record] = change.array().parse(await query(changeText));
   if (record === undefined) return undefined;
   const { from, to, rebuilt } = record;

@@ -22,11 +22,9 @@ export const postgresCommands = {
   /** @param given the session's PGOPTIONS. @default - the server's own settings */
   logIn: (given?: string) => ({
     words: [...(given === undefined ? [] : ['env', `PGOPTIONS=${given}`]), ...asSuperuser, '--command', 'select 1'],
-    onlyReads: true,
   }),
   isWritable: {
     words: ['env', `PGOPTIONS=${sessionOptions}`, 'psql', '--no-psqlrc', '--no-align', '--tuples-only', ...writable],
-    onlyReads: true,
   },
   checkpoint: { words: [...asSuperuser, '--command', 'checkpoint'] },
   run: (statement: string) => ({ words: [...withSession, ...asSuperuser, '--command', statement] }),
@@ -43,10 +41,9 @@ export const postgresCommands = {
   },
   dumpSchema: (version: number) => ({
     words: [...withSession, `${installed.programs}/${version}/bin/pg_dumpall`, ...schemaOnly],
-    onlyReads: true,
   }),
   /** A script of bash that reads with askFunction. */
-  asking: (...script: string[]) => ({ words: [...withSession, 'bash', '-c', ...script], onlyReads: true }),
+  asking: (...script: string[]) => ({ words: [...withSession, 'bash', '-c', ...script] }),
 };
 
 /**

@@ -75,6 +75,12 @@ export function dataVersionIn(seen: Observation<'dataVersion'>): number | undefi
   );
 }
 
+/** runningVersion(), or undefined if `seen` does not tell. Pure. */
+export function runningVersionIn(seen: Observation<'dataVersion'>, image: string): number | undefined {
+  const newest = versionOfImage(image);
+  return newest === oldestVersion ? newest : newestOf(dataVersionsIn(seen));
+}
+
 /** The version that the servers run once they all have `image`. */
 export async function runningVersion(prefix: string, image: string, docker: Docker): Promise<number> {
   const newest = versionOfImage(image);

@@ -2,7 +2,6 @@
 import * as z from 'zod';
 import { askFunction, withSession, type Answer } from './ask-server.js';
 import type { Docker } from './docker.js';
-import { onlyReading } from '../lib/one-reading.js';
 import { escapeLiteral } from './sql.js';
 
 /** A query for something that most databases do not have. */
@@ -80,9 +79,7 @@ export async function askEachDatabase(
   const names = `select datname from pg_database where datallowconn and datconnlimit <> -2 order by oid limit ${databases ?? 'all'}`;
   const statements = [closed, names, quickPass(names, questions), detailsOf(questions)];
   const command = [...withSession, 'bash', '-c', script, 'bash', ...statements];
-  const { ok, stdout, problem, timedOut } = await onlyReading(async () =>
-    docker.exec(container, command, { deadline }),
-  );
+  const { ok, stdout, problem, timedOut } = await docker.exec(container, command, { deadline });
   if (!ok)
     return { ok, down: false, problem: timedOut === true ? `it did not answer in ${deadline / 1000} s` : problem };
   const lines = stdout.split('\n');

@@ -10,7 +10,6 @@ import type { Machine } from '../../cluster/hosts.js';
 import { isCancellable } from '../lib/cancellation.js';
 import { waitForExit } from '../lib/command.js';
 import { UserError, type InterruptedError } from '../lib/errors.js';
-import { mayChange, shared } from '../lib/one-reading.js';
 import { outcomeOf, required, type Ended } from '../lib/shell.js';
 import {
   dockerAt,
@@ -95,8 +94,7 @@ export class Engine {
   /** Runs `docker <args>`. @param what names the command in a problem */
   async run(args: readonly string[], options: RunOptions, what = 'docker'): Promise<DockerOutcome> {
     const deadline = deadlineOn(this, options.deadline);
-    const subject = args[0] === 'exec' ? 'servers' : 'engines';
-    const ended = await mayChange(subject, async () => this.transport.run(args, { ...options, deadline }));
+    const ended = await this.transport.run(args, { ...options, deadline });
     return this.interpret(ended, what, deadline);
   }
 
@@ -104,8 +102,8 @@ export class Engine {
   async exec(container: string, command: readonly string[], options: RunOptions): Promise<DockerOutcome> {
     const what = `docker exec ${container} ${command.join(' ')}`;
     const deadline = deadlineOn(this, options.deadline);
-    const direct = await mayChange('servers', async () =>
-      this.tryApi({ ...options, deadline }, async (api) => api.exec(container, command, options.input ?? '')),
+    const direct = await this.tryApi({ ...options, deadline }, async (api) =>
+      api.exec(container, command, options.input ?? ''),
     );
     if (direct?.isStopped === true) return this.interpret(killed(direct, direct.answer?.stdout), what, deadline);
     if (direct?.answer === undefined) return this.run(['exec', '--interactive', container, ...command], options, what);
@@ -114,9 +112,7 @@ export class Engine {
 
   /** Starts `docker <args>` with pipes, and leaves its end to the caller. */
   spawn(args: readonly string[], { detached = false } = {}): ChildProcessWithoutNullStreams {
-    const child = this.transport.spawn(args, { stdio: 'pipe', detached }) as ChildProcessWithoutNullStreams;
-    void mayChange('engines', async () => new Promise((resolve) => child.once('exit', resolve)));
-    return child;
+    return this.transport.spawn(args, { stdio: 'pipe', detached }) as ChildProcessWithoutNullStreams;
   }
 
   /** Begins to connect to a published port. */
@@ -151,7 +147,6 @@ export class Engine {
     labels = {} as LabelNames<Key>,
   ): Promise<readonly ListedContainer<Key>[]> {
     return this.ask(
-      ['containers', filters, labels],
       async (api) => api.containers(filters, labels),
       async () => containersFromDocker(this.rows.bind(this), filters, labels),
     );
@@ -162,7 +157,6 @@ export class Engine {
     labels = {} as LabelNames<Key>,
   ): Promise<readonly Listed<Key>[]> {
     return this.ask(
-      ['volumes', filters, labels],
       async (api) => api.volumes(filters, labels),
       async () => volumesFromDocker(this.rows.bind(this), filters, labels),
     );
@@ -173,7 +167,6 @@ export class Engine {
     labels = {} as LabelNames<Key>,
   ): Promise<readonly Listed<Key>[]> {
     return this.ask(
-      ['networks', filters, labels],
       async (api) => api.networks(filters, labels),
       async () => networksFromDocker(this.rows.bind(this), filters, labels),
     );
@@ -188,7 +181,6 @@ export class Engine {
     if (containers.length === 0) return [];
     const args = ['container', 'inspect', ...containers];
     return this.ask(
-      ['inspect', containers],
       async (api) => Promise.all(containers.map(async (container) => api.inspectContainer(container))),
       // whatever the error, docker prints a valid list of the other containers
       async () => JSON.parse((await this.query(args, { mayBeAbsent: true })).stdout) as unknown[],
@@ -198,7 +190,6 @@ export class Engine {
   /** What `docker info` says. */
   async info(): Promise<unknown> {
     return this.ask(
-      ['info'],
       async (api) => api.info(),
       async () => JSON.parse((await this.query(['info', '--format', '{{json .}}'])).stdout) as unknown,
     );
@@ -207,7 +198,6 @@ export class Engine {
   async hasImage(tag: string): Promise<boolean> {
     // `image ls` goes through all of the engine's images
     return this.ask(
-      ['image', tag],
       async (api) => api.inspectImage(tag).then(() => true),
       async () => (await this.query(['image', 'inspect', '--format', '{{.Id}}', tag], { mayBeAbsent: true })).ok,
     );
@@ -216,7 +206,6 @@ export class Engine {
   /** The newest step comes first. */
   async imageHistory(image: string): Promise<readonly ImageStep[]> {
     return this.ask(
-      ['history', image],
       async (api) => api.imageHistory(image),
       async () => historyFromDocker(this.rows.bind(this), image),
     );
@@ -339,25 +328,17 @@ export class Engine {
   }
 
   /** A request that the API fails is repeated by `docker`, so that every error and every absence is in docker's words. */
-  private async ask<T>(
-    question: readonly unknown[],
-    request: (api: EngineApi) => Promise<T>,
-    throughDocker: () => Promise<T>,
-  ): Promise<T> {
-    return shared('engines', JSON.stringify([this.name, ...question]), async () => {
-      const direct = await this.tryApi({ deadline: deadlines.query }, request);
-      if (direct?.isStopped !== true) return direct?.answer ?? throughDocker();
-      throw new UnreachableError(silence(this.name, `a request took longer than ${deadlines.query} ms`, this.fix));
-    });
+  private async ask<T>(request: (api: EngineApi) => Promise<T>, throughDocker: () => Promise<T>): Promise<T> {
+    const direct = await this.tryApi({ deadline: deadlines.query }, request);
+    if (direct?.isStopped !== true) return direct?.answer ?? throughDocker();
+    throw new UnreachableError(silence(this.name, `a request took longer than ${deadlines.query} ms`, this.fix));
   }
 
   /** @throws UnreachableError at any failure but an absence that the caller expects */
   private async query(args: readonly string[], { mayBeAbsent = false } = {}): Promise<DockerOutcome> {
-    return shared('engines', [this.name, ...args].join(' '), async () => {
-      const outcome = await this.run(args, { deadline: deadlines.query });
-      if (outcome.ok || (mayBeAbsent && outcome.failure === 'absent')) return outcome;
-      throw new UnreachableError(silence(this.name, outcome.problem, this.fix));
-    });
+    const outcome = await this.run(args, { deadline: deadlines.query });
+    if (outcome.ok || (mayBeAbsent && outcome.failure === 'absent')) return outcome;
+    throw new UnreachableError(silence(this.name, outcome.problem, this.fix));
   }
 }
 

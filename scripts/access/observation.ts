@@ -3,7 +3,6 @@
  * this value with pure functions, such as recordsIn() and tlsIn(). It has secrets, so it is never written to a file.
  */
 import { containerName } from '../../cluster/topology.js';
-import { onlyReading } from '../lib/one-reading.js';
 import { UnreachableError, type DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
 import {
@@ -74,7 +73,7 @@ export async function observe<P extends Part = Part>(
   const asking = { deadline: volumeDeadlines.running, ...options, end: rest.signal };
   await Promise.all(
     servers.map(async (server, index) => {
-      if (server.container?.status !== 'running') return;
+      if (server.container?.status !== 'running' || parts.length === 0) return;
       const answers = await askParts(docker, server.container.container, parts, asking);
       servers[index] = { ...server, fromContainer: answers, fromVolume: answers };
       if (isEnough(seen))
@@ -85,6 +84,20 @@ export async function observe<P extends Part = Part>(
   );
   if (onlyRunning || isEnough(seen)) return seen;
   return { ...seen, servers: await Promise.all(servers.map(async (server) => withVolume(server, parts, docker))) };
+}
+
+/** An observation in which only the parts of `seen` are known, and those of `before` if that has the same listing. Pure. */
+export function completed<P extends Part>(seen: Observation<P>, before?: Observation): Observation {
+  const nothing = eachPart(allParts, () => unknownPart('it was not asked'));
+  const servers = seen.servers.map((server) => {
+    const old = before?.servers.find(({ id, container }) => id === server.id && container === server.container);
+    return {
+      ...server,
+      fromContainer: { ...nothing, ...old?.fromContainer, ...server.fromContainer },
+      fromVolume: { ...nothing, ...old?.fromVolume, ...server.fromVolume },
+    };
+  });
+  return { ...seen, servers };
 }
 
 function unasked<P extends Part>(server: ServerVolume, parts: readonly P[]): ObservedServer<P> {
@@ -104,7 +117,7 @@ export async function withVolume<P extends Part>(
   const lacking = parts.filter((part) => fileParts.includes(part) && !server.fromVolume[part].known);
   if (lacking.length === 0) return server;
   const { words, input, answersIn } = requestFor(lacking);
-  const outcome = await orUnanswered(onlyReading(async () => runOnVolume(server, words.slice(1), 'ro', docker, input)));
+  const outcome = await orUnanswered(runOnVolume(server, words.slice(1), 'ro', docker, input));
   // the failure of its own container says more than the lack of an image
   if (outcome === undefined && server.container?.status === 'running') return server;
   const answers = outcome === undefined ? eachPart(lacking, () => unknownPart(noImage)) : answersIn(outcome);
@@ -119,9 +132,7 @@ export async function askParts<P extends Part>(
   { verifiersWait = 0.5, deadline, end }: Asking,
 ): Promise<PartAnswers<P>> {
   const { words, input, answersIn } = requestFor(parts, verifiersWait);
-  return answersIn(
-    await orUnanswered(onlyReading(async () => docker.exec(container, words, { deadline, end, input }))),
-  );
+  return answersIn(await orUnanswered(docker.exec(container, words, { deadline, end, input })));
 }
 
 /** A machine that dies after the listing is one server less, like one that was silent before. */

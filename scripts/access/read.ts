@@ -12,7 +12,6 @@ import type { Sql } from './sql.js';
 import { whyBusy, type ClusterView, type DockerView, type MemberView, type NodeView } from './view.js';
 import type { Clock } from '../lib/clock.js';
 import { creatingCommand } from '../lib/own-stack.js';
-import { onlyReading } from '../lib/one-reading.js';
 
 export interface Sources {
   readonly prefix: string;
@@ -51,9 +50,7 @@ export async function readCluster(sources: Sources, reading: Reading = {}): Prom
   const silent = machines?.filter(({ problem }) => problem !== undefined) ?? [];
   const unknown = silent.filter(({ state }) => state === 'active').map(({ id }) => id);
   if (containers.length + withoutContainer.length + unknown.length === 0) return undefined;
-  const read = await onlyReading(async () =>
-    Promise.all(containers.map(async (container) => readServer(sources, container, reading))),
-  );
+  const read = await Promise.all(containers.map(async (container) => readServer(sources, container, reading)));
   const members = membersOf(read);
   const nodes = read.map(({ node }) => node);
   const view = { prefix, provider, takenAt: new Date().toISOString(), nodes, members, ...(machines && { machines }) };

@@ -87,6 +87,13 @@ async function askServers(docker: Docker, prefix: string, patience: Patience) {
   return chooseSecrets(held, readSecrets(secretsPath(prefix)));
 }
 
+/** What recoverFromServers() would choose, if `seen` leaves no doubt about that. It only reads secrets.json. */
+export function secretsIn(seen: Observation<'secrets'>): ChosenSecrets | undefined {
+  const held = runningIn(seen);
+  if (!hasAllSecrets(seen) || !held.some(isWhole)) return undefined;
+  return chooseSecrets(held, readSecrets(secretsPath(seen.prefix)));
+}
+
 /** What the running servers hold. */
 function runningIn(seen: Observation<'secrets'>): HeldSecrets[] {
   return answersIn(seen, 'secrets').flatMap((one) => (one.ok ? parseHeld(one.container, one.stdout) : []));

@@ -6,7 +6,6 @@ import type { Docker } from './docker.js';
 import { volumeDirectory } from './image/paths.js';
 import { overflowedJson, overflowedSchema } from './overflowed.js';
 import { slotHasItsWal } from './slot-wal.js';
-import { onlyReading } from '../lib/one-reading.js';
 import { orUndefined } from '../lib/errors.js';
 
 const schema = z.object({
@@ -122,8 +121,7 @@ export async function readServerFacts(
     Object.keys(tried).length === 0 ? '' : trial(tried),
     facts,
   ];
-  // a reload changes nothing in the volume
-  const answer = await onlyReading(async () => askServer(docker, container, `${script.join('\n')}\n`));
+  const answer = await askServer(docker, container, `${script.join('\n')}\n`);
   if (!answer.ok) return answer;
   const value = orUndefined(() => schema.parse(JSON.parse(answer.value)));
   return value === undefined

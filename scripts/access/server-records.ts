@@ -94,7 +94,10 @@ export function recordsIfKnown(seen: Observation<'records'>): ServerRecords | un
 
 /** Pure. @throws RecordsUnansweredError */
 export function recordsIn(seen: Observation<'records'>): ServerRecords {
-  const { servers, silent } = readable(seen);
+  return recordsOf(readable(seen));
+}
+
+function recordsOf({ servers, silent }: Survey): ServerRecords {
   const voters = servers.filter(({ container }) => container?.reportReplica !== true);
   const newest = newestCopies(servers);
   return {
@@ -145,8 +148,23 @@ export async function updateServerRecord<T>(
   kind: RecordKind<T>,
   update: (before: T | undefined) => Promise<T>,
 ): Promise<void> {
+  await changeServerRecords(prefix, docker, async (records, store) => store(kind, await update(records.get(kind))));
+}
+
+export type WriteRecord = <T>(kind: RecordKind<T>, value: T) => Promise<void>;
+
+/** Reads the records from all servers, for `change` to decide what it writes. @throws RecordsUnansweredError */
+export async function changeServerRecords(
+  prefix: string,
+  docker: Docker,
+  change: (records: ServerRecords, write: WriteRecord) => Promise<void>,
+): Promise<void> {
   const found = await survey(prefix, docker);
-  await write(found, kind, await update(valueOf(kind, newestCopies(found.servers))), docker);
+  // a write spreads all records, so a second one on the same reading would take the first back
+  let writes = 0;
+  await change(recordsOf(found), async (kind, value) =>
+    write(writes++ === 0 ? found : await survey(prefix, docker), kind, value, docker),
+  );
 }
 
 /** Gives new and returned servers the newest copies. @throws RecordsUnansweredError */

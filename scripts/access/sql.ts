@@ -6,7 +6,6 @@ import { addressOf, type Endpoint } from '../../cluster/endpoints.js';
 import { asOptions, sessionSettings } from '../../cluster/session-settings.js';
 import { within } from '../lib/clock.js';
 import { codeOf, messageOf } from '../lib/errors.js';
-import { mayChange } from '../lib/one-reading.js';
 import { streamInto } from './container-socket.js';
 import { deadlineOn, type Engine } from './engine.js';
 import { openEngines, type Engines } from './engines.js';
@@ -156,7 +155,7 @@ export function openSql(
     const retryFor = Math.max(limit, patient?.limits.full ?? 0);
     const kept = sessions.get(key) ?? keep(key, { engine, endpoint, container: refusing.get(key), retryFor });
     try {
-      const work = mayChange('servers', async () => (await kept.session).client.query<SqlRow>(text, [...values]));
+      const work = kept.session.then(async ({ client }) => client.query<SqlRow>(text, [...values]));
       return (await (patient?.wait(endpoint, limit, work) ?? within(limit, 'PostgreSQL', work))).rows;
     } catch (error) {
       // The connection survives a statement error, but distinguishing that case is not worth it.

@@ -6,7 +6,6 @@ import { declarationHash } from '../../cluster/declaration.js';
 import { readHookCall, readHookCatalog } from '../../cluster/hook-input.js';
 import { openDocker } from '../access/docker.js';
 import { main } from '../lib/command.js';
-import { withOneReading } from '../lib/one-reading.js';
 import { markFinished } from '../operations/adoption/last-deploy.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { reconcileHook } from '../operations/reconcile/reconcile.js';
@@ -16,10 +15,8 @@ await main(async () => {
   const docker = openDocker();
   // no other hook has taken the lock if only the version changes
   await holdMachinesForRun(cluster, docker);
-  await withOneReading(async () => {
-    if (cluster.ownStack !== true)
-      await markFinished(cluster.prefix, declarationHash({ cluster, catalog: readHookCatalog(process.env) }), docker);
-    await reconcileHook('version');
-  });
+  if (cluster.ownStack !== true)
+    await markFinished(cluster.prefix, declarationHash({ cluster, catalog: readHookCatalog(process.env) }), docker);
+  await reconcileHook('version');
   return 0;
 });

@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { endReading } from './one-reading.js';
 
 /** Time as an argument, so that waits are tested without waiting. */
 export interface Clock {
@@ -13,7 +12,6 @@ export const systemClock: Clock = {
   now: () => performance.now(),
   sleep: async (ms) => {
     await sleep(ms);
-    endReading();
   },
 };
 

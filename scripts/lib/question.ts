@@ -1,7 +1,6 @@
 /** Asks the user at a terminal. */
 import { createInterface } from 'node:readline/promises';
 import { InterruptedError } from './errors.js';
-import { endReading } from './one-reading.js';
 
 /**
  * @param interrupted what to say of the cluster after Ctrl-C or Ctrl-D
@@ -25,6 +24,5 @@ export async function ask(
     return (await Promise.race([given, givenUp])).trim();
   } finally {
     terminal.close();
-    endReading();
   }
 }

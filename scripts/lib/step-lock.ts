@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { withLock } from '../../base/lock.mjs';
-import { endReading, isShared } from './one-reading.js';
 import { clusterDirectory } from './paths.js';
 
 /**
@@ -15,10 +14,5 @@ export async function withStepLock<Result>(
   work: () => Promise<Result>,
   seconds?: number,
 ): Promise<Result> {
-  const locked = async () => {
-    // the former holder may have changed what was read before
-    if (isShared()) endReading();
-    return work();
-  };
-  return withLock(join(clusterDirectory(prefix), `${step}.lock`), locked, () => undefined, seconds);
+  return withLock(join(clusterDirectory(prefix), `${step}.lock`), work, () => undefined, seconds);
 }

@@ -5,7 +5,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../lib/errors.js';
-import { onlyReading } from '../lib/one-reading.js';
 import { programDirectory } from '../lib/paths.js';
 import type { Secrets } from '../state/secrets.js';
 import { matchesPassword, verifierOf } from '../lib/verifier.js';
@@ -44,7 +43,7 @@ export async function repairReplicationRole(
   const { endpoint, container } = primary;
   try {
     const text = 'select rolpassword from pg_authid where rolname = $1';
-    const [row] = await onlyReading(async () => sql.query(endpoint, text, { values: [role], deadline }));
+    const [row] = await sql.query(endpoint, text, { values: [role], deadline });
     const hasPassword = matchesPassword(row?.['rolpassword'], secrets.replication_password);
     const statements = [
       // the locked-out standby may be the one that would have to acknowledge this commit
@@ -54,9 +53,7 @@ export async function repairReplicationRole(
         .replace(/;$/, ''),
       ...(hasPassword ? [] : [passwordSql(role, verifierOf(secrets.replication_password))]),
     ];
-    const repair = async () => sql.query(endpoint, `begin;\n${statements.join(';\n')};\ncommit`, { deadline });
-    // of this role, a pass has read only the verifier
-    await (hasPassword ? onlyReading(repair) : repair());
+    await sql.query(endpoint, `begin;\n${statements.join(';\n')};\ncommit`, { deadline });
     return undefined;
   } catch (error) {
     return `${container} could not give ${role} its rights: ${messageOf(error)}`;

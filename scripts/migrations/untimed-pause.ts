@@ -5,7 +5,14 @@
 import * as z from 'zod';
 import { readRecord, recordPath } from '../../cluster/cluster-record.js';
 import type { Sources } from '../access/read.js';
-import { ifMajority, readServerRecords, writeServerRecord, type RecordKind } from '../access/server-records.js';
+import type { Observation } from '../access/observation.js';
+import {
+  ifMajority,
+  readServerRecords,
+  recordsIfKnown,
+  writeServerRecord,
+  type RecordKind,
+} from '../access/server-records.js';
 import type { ClusterView, NodeView } from '../access/view.js';
 import { projectDirectory } from '../lib/paths.js';
 import { changeRecord } from '../state/deploy-record.js';
@@ -29,6 +36,13 @@ export function lowersAfterRoll(view: ClusterView): boolean {
 export async function copyPauseRecord({ prefix, docker }: Servers): Promise<void> {
   const isPaused = (await ifMajority(readServerRecords(prefix, docker)))?.get(pauseRecord);
   if (isPaused !== undefined) changeRecord(prefix, { failoverPaused: isPaused || undefined });
+}
+
+/** Whether the servers or cluster.json have such a pause on record, or may have. */
+export function mayHaveUntimedPause(seen: Observation<'records'>): boolean {
+  const records = recordsIfKnown(seen);
+  if (records === undefined || records.get(pauseRecord) === true) return true;
+  return readRecord(recordPath(projectDirectory, seen.prefix)).failoverPaused === true;
 }
 
 /** Leaves a pause alone that is not on record, because the user has set it. @throws RecordsUnansweredError */

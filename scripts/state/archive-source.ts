@@ -19,19 +19,24 @@ export function versionOfArchive({ source }: Pick<Archive, 'source'>): number {
   return source?.postgresVersion ?? oldestVersion;
 }
 
+type Deployed = Pick<HookCluster, 'prefix' | 'server' | 'backup'>;
+
 /**
  * Records the deployed settings with the archive in use, if there is one. During an upgrade it keeps those of its own version.
  *
  * @param running the version of the servers' data
  */
-export function recordSource(
-  { prefix, server, backup }: Pick<HookCluster, 'prefix' | 'server' | 'backup'>,
-  running = versionOfImage(server.image),
-): void {
-  const archive = currentArchive(prefix);
+export function recordSource(cluster: Deployed, running = versionOfImage(cluster.server.image)): void {
+  const archive = currentArchive(cluster.prefix);
+  const changed = archive && withSource(archive, cluster, running);
+  if (changed !== undefined && changed !== archive) keepArchive(cluster.prefix, changed);
+}
+
+/** What recordSource() makes of `archive`. Pure. */
+export function withSource(archive: Archive, { server, backup }: Deployed, running: number): Archive {
   const postgresVersion = versionOfImage(server.image);
-  if (archive === undefined || backup === undefined || running !== postgresVersion) return;
-  if (archive.source !== undefined && versionOfArchive(archive) !== running) return;
+  if (backup === undefined || running !== postgresVersion) return archive;
+  if (archive.source !== undefined && versionOfArchive(archive) !== running) return archive;
   const source = {
     packages: packagesOf(server),
     preloadLibraries: server.environment.flatMap(
@@ -41,7 +46,7 @@ export function recordSource(
     ...(postgresVersion !== oldestVersion && { postgresVersion }),
     backup,
   };
-  keepArchive(prefix, { ...archive, source });
+  return { ...archive, source };
 }
 
 export type Recorded = { readonly [K in keyof ClusterSettings]?: ClusterSettings[K] | undefined };

@@ -1,6 +1,5 @@
 /** Runs the commands of our images, and reads their answers. docs/internals/interfaces.md describes both. */
 import type { Companion } from '../../../cluster/image-tag.js';
-import { onlyReading } from '../../lib/one-reading.js';
 import type { DockerOutcome } from '../docker-errors.js';
 import type { Docker } from '../docker.js';
 import { codeFor, releasedWordings } from '../../migrations/wordings.js';
@@ -31,26 +30,10 @@ export type PoolerCommand =
 
 export interface Command {
   readonly words: readonly string[];
-  /** It changes nothing that a pass has read (lib/one-reading.ts). @default false */
-  readonly onlyReads?: boolean;
 }
 
-const reading = [
-  'state',
-  'position',
-  'backups',
-  'follow status',
-  'takeover status',
-  'demotion check',
-  'console',
-  'backends',
-  // it writes a file that no reading has
-  'settings',
-];
-
 function commandOf(program: 'node' | Companion, words: readonly string[]): Command {
-  const onlyReads = reading.some((one) => `${words.join(' ')} `.startsWith(`${one} `));
-  return { words: [`pgraft-${program}`, ...words], onlyReads };
+  return { words: [`pgraft-${program}`, ...words] };
 }
 
 export const ofNode = (...words: NodeCommand) => commandOf('node', words);
@@ -82,11 +65,10 @@ export interface ImageAnswer extends DockerOutcome {
 export async function runIn(
   docker: Pick<Docker, 'exec'>,
   container: string,
-  { words, onlyReads = false }: Command,
+  { words }: Command,
   options: Parameters<Docker['exec']>[2],
 ): Promise<ImageAnswer> {
-  const send = async () => docker.exec(container, words, options);
-  return answerOf(await (onlyReads ? onlyReading(send) : send()));
+  return answerOf(await docker.exec(container, words, options));
 }
 
 /** The image itself would only list the commands that it has. */

@@ -3,8 +3,7 @@ import { versionInShell } from '../../../cluster/postgres-version.js';
 import type { Command } from './client.js';
 import { protectionMarker, recordFile, reinitRequest, volumeDirectory } from './paths.js';
 
-const reads = (...words: string[]): Command => ({ words, onlyReads: true });
-const changes = (...words: string[]): Command => ({ words });
+const command = (...words: string[]): Command => ({ words });
 
 /** `pgraft-node configure` refuses to replace a secret, so this uses its functions and its lock. */
 const replaceFiles = `source "$(command -v pgraft-node)"
@@ -36,32 +35,33 @@ const hangOthers = `trap "" HUP INT TERM
 const startDetached = 'setsid --fork bash -c "$0" "$1" $$ </dev/null >/dev/null 2>&1';
 
 export const snippets = {
-  file: (path: string) => reads('cat', path),
-  replaceSecrets: changes('bash', '-c', replaceFiles),
-  openArchive: changes('bash', '-c', 'source "$(command -v pgraft-node)"; ! has_store || open_archive'),
+  file: (path: string) => command('cat', path),
+  replaceSecrets: command('bash', '-c', replaceFiles),
+  openArchive: command('bash', '-c', 'source "$(command -v pgraft-node)"; ! has_store || open_archive'),
   annotateBackup: (backup: string, note: string) =>
-    changes('pgbackrest', '--stanza=pgraft', `--set=${backup}`, `--annotation=${note}`, 'annotate'),
-  protect: (isOn: boolean) => changes(...(isOn ? ['touch'] : ['rm', '--force']), protectionMarker),
-  /** No reading has that file. Prints whether the applied declaration has a preference. */
-  noteOperation: reads('sh', '-c', touchOperation, 'sh', recordFile('declaration')),
-  hasReinitBegun: reads('sh', '-c', `test -e ${reinitRequest} || echo begun`),
+    command('pgbackrest', '--stanza=pgraft', `--set=${backup}`, `--annotation=${note}`, 'annotate'),
+  protect: (isOn: boolean) => command(...(isOn ? ['touch'] : ['rm', '--force']), protectionMarker),
+  /** Prints whether the applied declaration has a preference. */
+  noteOperation: command('sh', '-c', touchOperation, 'sh', recordFile('declaration')),
+  hasReinitBegun: command('sh', '-c', `test -e ${reinitRequest} || echo begun`),
   /** Prints the id of the disk, its free blocks, and their size. */
-  freeSpace: reads('sh', '-c', `stat --file-system --format '%i %a %S' ${versionDirectory}`),
-  linkedWal: reads('sh', '-c', linkedWal),
+  freeSpace: command('sh', '-c', `stat --file-system --format '%i %a %S' ${versionDirectory}`),
+  linkedWal: command('sh', '-c', linkedWal),
   /** Ends the container as a crash does, after which Docker starts it again. */
-  killAll: changes('bash', '-c', `${inOwnContainer}; kill -KILL -1`),
+  killAll: command('bash', '-c', `${inOwnContainer}; kill -KILL -1`),
   /** Stops every process of the container. A detached process resumes them, whatever becomes of the caller. */
-  hangAll: (seconds: number) => changes('bash', '-c', `${inOwnContainer}; ${startDetached}`, hangOthers, `${seconds}`),
+  hangAll: (seconds: number) => command('bash', '-c', `${inOwnContainer}; ${startDetached}`, hangOthers, `${seconds}`),
   /** Prints `<package> <version>` for each. */
-  packages: reads('sh', '-c', packages),
-  filesOf: (names: readonly string[]) => reads('dpkg-query', '--listfiles', ...names),
+  packages: command('sh', '-c', packages),
+  filesOf: (names: readonly string[]) => command('dpkg-query', '--listfiles', ...names),
   /** In a pooler. One command, because that is what takes the time. */
-  poolerStateAndPassword: reads('sh', '-c', poolerState),
+  poolerStateAndPassword: command('sh', '-c', poolerState),
   /** Prints `reached=<host>:<port>` for each of `addresses` that accepts a connection within `seconds`. */
-  tryPorts: (addresses: readonly string[], seconds: number) => reads('sh', '-c', tryPorts, `${seconds}`, ...addresses),
+  tryPorts: (addresses: readonly string[], seconds: number) =>
+    command('sh', '-c', tryPorts, `${seconds}`, ...addresses),
   /** poolerStateAndPassword, and tryPorts() meanwhile. Its status is that of the former. */
   poolerStateAndPorts: (addresses: readonly string[], seconds: number) =>
-    reads('sh', '-c', `${tryPorts} & ${poolerState}; status=$?; wait; exit $status`, `${seconds}`, ...addresses),
+    command('sh', '-c', `${tryPorts} & ${poolerState}; status=$?; wait; exit $status`, `${seconds}`, ...addresses),
 };
 
 /** In the data directory: the commit log and the multixacts. */

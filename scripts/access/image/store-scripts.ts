@@ -93,10 +93,10 @@ const shell = (script: string, ...args: string[]) => ['bash', '-c', `${opening}$
 
 export const storeScripts = {
   put: (archive: string) => ({ words: shell(putting, archive) }),
-  demotion: (archive: string) => ({ words: shell(reading, archive), onlyReads: true }),
+  demotion: (archive: string) => ({ words: shell(reading, archive) }),
   list: (prefix: string) => shell(`\n  expect_store "$work/store"${listing}`, prefix),
   // a server's store has passed that check, which the image of release 1c339b6 lacks
-  listInServer: (prefix: string) => ({ words: shell(listing, prefix), onlyReads: true }),
+  listInServer: (prefix: string) => ({ words: shell(listing, prefix) }),
   newest: (prefix: string) => shell(findingNewest, prefix),
   markDestroyed: (archive: string) => shell(marking, archive),
   lastCommit: shell(findingCommit),

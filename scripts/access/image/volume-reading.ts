@@ -48,6 +48,9 @@ sed 's/^/marked /' ${newestVersion}/upgrade/marked 2>/dev/null
 ! test -e ${newestVersion}/upgrade/ready || echo ready
 ! test -e ${newestVersion}/main || echo new`;
 
+/** Succeeds only if images/server/node/volume/checksums.sh has the checksum of that file. */
+const checksumFits = 'grep -qsxF "$(cksum <"$1") ${1##*/}" "${1%/*}/checks"';
+
 /** @param verifiersWait as for secretsCommand() */
 export function partCommands(verifiersWait = 0) {
   return {
@@ -56,6 +59,7 @@ export function partCommands(verifiersWait = 0) {
     dataVersion: ['sh', '-c', dataVersion],
     protection: ['sh', '-c', '! test -e "$1" || echo protected', 'sh', protectionMarker],
     settings: ['cat', settingsFile],
+    settingsCheck: ['sh', '-c', checksumFits, 'sh', settingsFile],
     backupSettings: ['pgraft-node', 'secret', 'backup'],
     backupPlan: ['cat', backupPlanFile],
     tls: ['pgraft-node', 'secret', 'tls'],

@@ -29,8 +29,7 @@ export async function acceptCertificates(
   report: Pick<Report, 'note'>,
   { isFollowing = false, ...options }: AccessOptions & { readonly isFollowing?: boolean } = {},
 ): Promise<void> {
-  const present = await readAccess(live.prefix, live.docker);
-  if (present.clientAuthority === undefined && rolesOf(present).length === 0) return;
+  if (!usesCertificates(await readAccess(live.prefix, live.docker))) return;
   const reader = isFollowing ? await findReader(live) : undefined;
   // the deploy may be what its servers need to be restored again
   if (isFollowing && reader === undefined) {
@@ -92,6 +91,11 @@ async function readHolders(policy: AccessPolicy, query: Query): Promise<{ role: 
 /** Whether the servers demand a certificate of `role`, whatever password it has set for itself. @throws UserError */
 export async function needsCertificate(role: string, { prefix, docker }: Live): Promise<boolean> {
   return rolesOf(await readAccess(prefix, docker)).includes(role);
+}
+
+/** Whether acceptCertificates() has anything to do under `policy`. */
+export function usesCertificates(policy: AccessPolicy): boolean {
+  return policy.clientAuthority !== undefined || rolesOf(policy).length > 0;
 }
 
 function rolesOf({ roles }: AccessPolicy): string[] {

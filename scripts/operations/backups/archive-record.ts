@@ -17,7 +17,13 @@ import { openReport, type Report } from '../../lib/report.js';
 import { disputedArchives, mergeArchives } from '../../state/merge-archives.js';
 import { runningServers, type Docker } from '../../access/docker.js';
 import { answersIn, askEach, type ContainerAnswer, type Observation } from '../../access/observation.js';
-import { readServerRecords, RecordsUnansweredError, updateServerRecord } from '../../access/server-records.js';
+import {
+  isRecorded,
+  readServerRecords,
+  recordsIfKnown,
+  RecordsUnansweredError,
+  updateServerRecord,
+} from '../../access/server-records.js';
 import { saveFollowedKeys } from './followed-keys.js';
 
 const record = { name: 'archives', schema: archiveList };
@@ -123,6 +129,17 @@ export async function changeArchives<T>(
     onUnanswered(unanswered);
   }
   return (changed ?? (await apply(undefined))).result;
+}
+
+/** Whether changeArchives() would write nothing by itself: backups.json and all servers agree. It only reads that file. */
+export function areArchivesRecorded(
+  seen: Observation<'records' | 'backupSettings'>,
+  containers: readonly string[],
+): boolean {
+  const [usage, local] = [usageIn(seen, containers), readArchives(seen.prefix)];
+  if (usage.silent.length > 0 || !isRecorded(seen, record, [...local])) return false;
+  const known = { ...usage, recorded: recordsIfKnown(seen)?.get(record), local };
+  return disputedArchives(known).length === 0 && isDeepStrictEqual(mergeArchives(known), local);
 }
 
 /** closeArchives() on the servers too. @throws as changeArchives() */

@@ -1,11 +1,12 @@
 /** Sends the backup settings to the running servers. The primary then opens the archive and makes the first backup. */
 import { relative } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { commandName } from '../../../base/commands.mjs';
 import { defaultBackupSettings, uriStyleOf, type BackupSettings } from '../../../cluster/settings/backup.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
-import { hasNewerImage, readDataVersion, runningVersion } from '../../access/data-versions.js';
-import { recordSource, versionOfArchive } from '../../state/archive-source.js';
+import { hasNewerImage, readDataVersion, runningVersion, runningVersionIn } from '../../access/data-versions.js';
+import { recordSource, versionOfArchive, withSource } from '../../state/archive-source.js';
 import {
   archiveFor,
   archivesPath,
@@ -24,10 +25,12 @@ import { answeringObjects, type Docker } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { ofNode, runIn } from '../../access/image/client.js';
+import type { Observation } from '../../access/observation.js';
+import { recordsIn } from '../../access/server-records.js';
 import { warnOfForkBeside } from './archive-fork.js';
-import { changeArchives, pullArchives, closeRecordedArchives } from './archive-record.js';
+import { areArchivesRecorded, changeArchives, pullArchives, closeRecordedArchives } from './archive-record.js';
 import { findInheritedKeys } from './followed-keys.js';
-import { sealArchives } from './seal-archives.js';
+import { areArchivesSealed, sealArchives } from './seal-archives.js';
 import type { Tools } from '../shared/tools.js';
 
 /** What backups need of a recovery's plan. With `add`, an earlier run has begun the new archive. */
@@ -88,6 +91,53 @@ export async function sendBackupSettings(
   const [container] = containers;
   if (begins && container !== undefined)
     await warnOfForkBeside(prefix, archive, { container, docker, deadline: forkDeadline }, report);
+}
+
+/** Whether sendBackupSettings() would change nothing, on the servers, in the store or here. It only reads local files. */
+export function areBackupsAsDeclared(
+  cluster: BackedUpCluster & Pick<HookCluster, 'server'>,
+  seen: Observation<'records' | 'dataVersion' | 'backupSettings' | 'backupPlan'>,
+): boolean {
+  const { prefix, nodes, backup } = cluster;
+  if (!isSourceRecorded(cluster, seen)) return false;
+  const inUse = currentArchive(prefix);
+  if (backup === undefined || inUse === undefined) return backup === undefined && inUse === undefined;
+  const { archive } = archiveFor(prefix, backup);
+  const lines = backupLines(archive, backup);
+  const hasLines = ({ id }: (typeof nodes)[number]) => {
+    const { backupSettings: store, backupPlan: plan } = seen.servers.find((one) => one.id === id)?.fromContainer ?? {};
+    return store?.ok === true && plan?.ok === true && isSameSettings(`${store.stdout}\n${plan.stdout}`, lines);
+  };
+  return (
+    JSON.stringify(archive) === JSON.stringify(inUse) &&
+    versionOfArchive(inUse) === runningVersionIn(seen, cluster.server.image) &&
+    areArchivesSealed(prefix, recordsIn(seen)) &&
+    nodes.every(hasLines)
+  );
+}
+
+/** Whether the servers and backups.json have the same archives, to which recordSource() adds nothing. */
+export function isSourceRecorded(
+  cluster: BackedUpCluster & Pick<HookCluster, 'server'>,
+  seen: Observation<'records' | 'dataVersion' | 'backupSettings'>,
+): boolean {
+  const containers = cluster.nodes.map(({ container }) => container);
+  const version = runningVersionIn(seen, cluster.server.image);
+  if (version === undefined || !areArchivesRecorded(seen, containers)) return false;
+  const inUse = currentArchive(cluster.prefix);
+  // as it is stored, without the fields that are undefined
+  return (
+    inUse === undefined || isDeepStrictEqual(JSON.parse(JSON.stringify(withSource(inUse, cluster, version))), inUse)
+  );
+}
+
+/** A server adds the path of the store's certificate, and ends that certificate with one newline. */
+function isSameSettings(held: string, lines: readonly string[]): boolean {
+  const comparable = (all: readonly string[]) =>
+    all
+      .filter((line) => line !== '' && !line.startsWith('repo1-storage-ca-file='))
+      .map((line) => line.replace(/(?<=^certificate=).*/, (text) => Buffer.from(text, 'base64').toString().trimEnd()));
+  return isDeepStrictEqual(new Set(comparable(held.split('\n'))), new Set(comparable(lines)));
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { ofNode, runIn } from '../../access/image/client.js';
-import { readServerRecords, writeServerRecord } from '../../access/server-records.js';
+import { readServerRecords, writeServerRecord, type ServerRecords } from '../../access/server-records.js';
 import type { Archive } from '../../state/archives.js';
 import { seal, sealedFileName } from '../../state/sealed-keys.js';
 import type { Servers } from './archive-record.js';
@@ -47,10 +47,9 @@ export async function leaveRecoveryFiles(
 ): Promise<void> {
   const { name: archive, recipients } = inUse;
   const files = descriptionFiles(inUse);
-  if (files.size === 0 && recipients === undefined) return;
+  if (!hasRecoveryFiles(inUse)) return;
   const before = (await readServerRecords(prefix, docker)).get(record);
-  const isSame = before?.archive === archive && before.sealed === sealed;
-  if (isSame && [...files].every(([name, text]) => before.files[name] === text)) return;
+  if (hasTexts(before, inUse, sealed)) return;
   if (recipients !== undefined) {
     const name = sealedFileName(inUse, recipients);
     files.set(name, written.get(name) ?? (await seal(inUse, recipients)));
@@ -60,4 +59,22 @@ export async function leaveRecoveryFiles(
   if (isNew || before?.archive === archive) return;
   // The store may have lost a file while no server had its text. Only the primary acts, and the status shows its failure.
   await Promise.all(containers.map(async (one) => runIn(docker, one, ofNode('keep-recovery-files'), { deadline })));
+}
+
+/** Whether leaveRecoveryFiles() would change nothing. Pure. */
+export function areRecoveryFilesLeft(records: ServerRecords, inUse: Archive, sealed: string | undefined): boolean {
+  return !hasRecoveryFiles(inUse) || hasTexts(records.get(record), inUse, sealed);
+}
+
+function hasRecoveryFiles(inUse: Archive): boolean {
+  return descriptionFiles(inUse).size > 0 || inUse.recipients !== undefined;
+}
+
+function hasTexts(
+  left: z.infer<typeof record.schema> | undefined,
+  inUse: Archive,
+  sealed: string | undefined,
+): boolean {
+  if (left?.archive !== inUse.name || left.sealed !== sealed) return false;
+  return [...descriptionFiles(inUse)].every(([name, text]) => left.files[name] === text);
 }

@@ -1,12 +1,13 @@
 /** Puts into the store what a recovery needs beside the archives: their sealed keys, and what the one in use continues. */
 import { createHash } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
+import type { ServerRecords } from '../../access/server-records.js';
 import { currentArchive, readArchives, writeArchives, type Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { seal, sealedFileName, sealedPart } from '../../state/sealed-keys.js';
 import { changeArchives, type Servers } from './archive-record.js';
-import { descriptionFiles, leaveRecoveryFiles, wasSealed } from './recovery-files.js';
+import { areRecoveryFilesLeft, descriptionFiles, leaveRecoveryFiles, wasSealed } from './recovery-files.js';
 import { putBeside } from './store-files.js';
 
 /** Milliseconds. A deploy waits no longer for what can only be a warning. */
@@ -27,10 +28,10 @@ export async function sealArchives(
   const { prefix, docker, containers } = servers;
   const [inUse, container] = [currentArchive(prefix), containers[0]];
   if (inUse === undefined || container === undefined) return;
-  const { recipients, continues } = inUse;
+  const { recipients } = inUse;
   const files = new Map<string, string>();
   const done = new Map<string, Partial<Archive>>();
-  if (continues !== undefined && inUse.linked !== true) {
+  if (lacksLink(inUse)) {
     for (const [name, text] of descriptionFiles(inUse)) files.set(name, text);
     done.set(inUse.name, { linked: true });
   }
@@ -76,6 +77,23 @@ export async function sealArchives(
     return;
   }
   if (recipients !== undefined) report.note('the keys of the backups are sealed in the store, for backup.recipients');
+}
+
+/** Whether sealArchives() would write nothing. It only reads backups.json. */
+export function areArchivesSealed(prefix: string, records: ServerRecords): boolean {
+  const inUse = currentArchive(prefix);
+  if (inUse === undefined) return true;
+  const { recipients } = inUse;
+  const isSealed = (archive: Archive) => recipients === undefined || archive.sealed === digestOf(archive, inUse);
+  return (
+    !lacksLink(inUse) &&
+    readArchives(prefix).every(isSealed) &&
+    areRecoveryFilesLeft(records, inUse, recipients && digestOf(inUse, inUse))
+  );
+}
+
+function lacksLink({ continues, linked }: Archive): boolean {
+  return continues !== undefined && linked !== true;
 }
 
 /** Changes with what is sealed, for whom, and where. */

@@ -7,7 +7,8 @@ import { required } from '../../lib/shell.js';
 import { fitsVerifier } from '../../lib/verifier.js';
 import type { Docker } from '../../access/docker.js';
 import { recoverFromServers } from '../../access/recover-secrets.js';
-import { findTls } from '../../access/server-tls.js';
+import type { Observation } from '../../access/observation.js';
+import { findTls, tlsIn } from '../../access/server-tls.js';
 import { ofNode, runIn } from '../../access/image/client.js';
 import { recordPasswords } from '../shared/spread-passwords.js';
 import { authorityLines, isAuthorityLine } from './stored-authority.js';
@@ -19,9 +20,16 @@ const deadlines = { store: 30_000, verifiers: 120_000 };
  * Adds the present and the former passwords to the archive in use, and the cluster's CA. The primary stores those in its
  * own files within a minute, and no others, so call this whenever an archive has begun. A failure is a warning: the data
  * is not affected.
+ *
+ * @param seen spares the requests for them. Nothing in the archive is overwritten, so it may be old
  */
-export async function storePasswords(prefix: string, docker: Docker, report: Report): Promise<void> {
-  const problem = await storeAll(prefix, docker).catch((error: unknown) => {
+export async function storePasswords(
+  prefix: string,
+  docker: Docker,
+  report: Report,
+  seen?: Observation<'secrets' | 'tls'>,
+): Promise<void> {
+  const problem = await storeAll(prefix, docker, seen).catch((error: unknown) => {
     if (error instanceof UserError) return error.message;
     throw error;
   });
@@ -29,15 +37,21 @@ export async function storePasswords(prefix: string, docker: Docker, report: Rep
     report.note(`warning: the archive may lack the passwords: ${problem}; ${commandName('backup')} stores them`);
 }
 
-async function storeAll(prefix: string, docker: Docker): Promise<string | undefined> {
-  const chosen = await recoverFromServers(docker, prefix, { deadline: deadlines.store });
+async function storeAll(
+  prefix: string,
+  docker: Docker,
+  seen?: Observation<'secrets' | 'tls'>,
+): Promise<string | undefined> {
+  const chosen = await recoverFromServers(docker, prefix, { deadline: deadlines.store, seen });
   const server =
     chosen?.servers.find(({ isPrimary }) => isPrimary) ??
     chosen?.servers.find(({ formation }) => formation === 'consumed');
   if (chosen === undefined || server === undefined) return undefined;
   const { secrets, history } = chosen;
   const passwords = [secrets.application_password, secrets.superuser_password, ...Object.values(history).flat()];
-  const { state, silent } = await findTls(prefix, docker, { servers: [server.container] });
+  const servers = [server.container];
+  const known = seen && tlsIn(seen, servers);
+  const { state, silent } = known?.silent.length === 0 ? known : await findTls(prefix, docker, { servers });
   return (await archivePasswords(server.container, [...passwords, ...authorityLines(state)], docker)) ?? silent[0];
 }
 

@@ -7,6 +7,7 @@ import { commandName } from '../../../base/commands.mjs';
 import type { Endpoint } from '../../../cluster/endpoints.js';
 import { containerName } from '../../../cluster/topology.js';
 import type { Answer } from '../../access/ask-server.js';
+import type { ClusterObjects } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import { surveyExtensions, type ExtensionSurvey, type OutdatedExtension } from '../../access/outdated-extensions.js';
 import { readCluster } from '../../access/read.js';
@@ -35,8 +36,8 @@ const retries = { attempts: 5, pause: 1_000 };
 const lockErrors = ['55P03', '40P01'];
 
 /** Call it after the last server has been replaced. @returns whether it changed a database */
-export async function updateExtensions(live: Live, report: Report): Promise<boolean> {
-  const view = await readCluster(live, { askEntryPoint: false });
+export async function updateExtensions(live: Live, report: Report, objects?: ClusterObjects): Promise<boolean> {
+  const view = await readCluster(live, { askEntryPoint: false, ...(objects && { objects }) });
   if (view === undefined) return false;
   return updateExtensionsOf(view, {
     survey: async (container) => surveyExtensions(live.docker, container, { deadline: deadlines.survey }),

@@ -18,8 +18,16 @@ import { switchover } from './switchover.js';
 /** Milliseconds. */
 const deadline = 20_000;
 
+/** False if the last view shows that preferPrimary() has nothing to do. */
+export function isPreferenceDue({ cluster, healthy, seen }: Run): boolean {
+  const [ids, view] = [preferredIds(cluster), healthy ?? seen.view];
+  const primary = view && primaryOf(view);
+  if (view === undefined || primary === undefined) return true;
+  return isOutdated(ids, view) || (ids.length > 0 && !ids.includes(primary.id));
+}
+
 /** The reconciler's step. Every server has the declared image by then, and so understands the preference. */
-export async function preferPrimary(run: Run): Promise<void> {
+export async function preferPrimary(run: Omit<Run, 'seen' | 'withNewLive'>): Promise<void> {
   const ids = preferredIds(run.cluster);
   await run.withLive(async (live) => {
     const view = run.healthy ?? (ids.length === 0 ? await readExistingCluster(live) : await readWithLeader(live));

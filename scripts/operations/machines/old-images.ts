@@ -52,7 +52,6 @@ async function imagesBefore(image: string, prefix: string, engine: Engine): Prom
   return older.filter((one) => one !== id && rows.every(([other, tag = '']) => other !== one || contentTag.test(tag)));
 }
 
-/** Not by rows(), which counts as a question: the next list would be the one from before the tag. */
 async function addTag(id: string, name: string, engine: Engine): Promise<void> {
   required(await engine.run(['tag', id, name], { deadline }), 'docker tag', 'a later deploy tries again');
 }

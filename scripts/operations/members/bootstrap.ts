@@ -9,13 +9,14 @@ import type { Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { generateSecrets, type Secrets } from '../../state/secrets.js';
-import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
-import type { Docker } from '../../access/docker.js';
+import { found, notYet, waitUntil, type ProbeResult, type WaitOptions } from '../../lib/wait.js';
+import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { problemsOf } from '../../status/health.js';
 import { networkProblems } from '../../status/network.js';
 import { askState } from '../../access/node-state.js';
 import { notYetIn } from '../../status/outlook.js';
 import { openWatch } from '../../access/read.js';
+import type { Live } from '../../access/open.js';
 import type { Sql } from '../../access/sql.js';
 import { findNode, leaderOf, type ClusterView } from '../../access/view.js';
 import { addMember, membersFromLeader } from './add-member.js';
@@ -29,6 +30,7 @@ import {
   sendSettings,
   waitForState,
 } from '../shared/node-commands.js';
+import type { Tools } from '../shared/tools.js';
 
 export interface DeclaredCluster extends ClusterTopology {
   /** Settings that need no restart, as lines of postgresql.conf. */
@@ -90,7 +92,7 @@ export async function bootstrap(cluster: DeclaredCluster, tools: BootstrapTools)
     else {
       await run.provision(plan);
       // reload first: the current settings may be what blocks our health queries
-      await run.reload();
+      await reload(cluster, tools);
     }
     await run.awaitLeader();
     await run.addNewMembers();
@@ -99,6 +101,89 @@ export async function bootstrap(cluster: DeclaredCluster, tools: BootstrapTools)
   } finally {
     sql.close();
   }
+}
+
+/** Whether `view` shows the formed and healthy cluster that bootstrap() waits for. Pure. */
+export function runsAsDeclared(cluster: DeclaredCluster, view: ClusterView | undefined): boolean {
+  const members = view && membersFromLeader(view);
+  if (view === undefined || members === undefined) return false;
+  return cluster.nodes.every(({ id }) => members.includes(id)) && describe(cluster, view) === '';
+}
+
+/** All that bootstrap() does to the servers of a cluster that runsAsDeclared(). @throws as bootstrap() */
+export async function reloadFormed(
+  cluster: DeclaredCluster,
+  live: Live,
+  objects: ClusterObjects,
+  report: Report,
+): Promise<void> {
+  await reload(cluster, { ...live, report });
+  await awaitHealth(cluster, openWatch(live, live.clock, objects), { ...live, report }, deadlines.healthy);
+}
+
+/** Sends the settings that need no restart. One server goes first, so that invalid settings reach no other. */
+async function reload({ reloadable, nodes }: DeclaredCluster, { docker, report }: Tools): Promise<void> {
+  await report.step('settings that need no restart are the declared ones', async () => {
+    const [first, ...others] = nodes.map(({ container }) => container);
+    if (first !== undefined) await sendSettings(first, { docker, reloadable });
+    await Promise.all(others.map(async (container) => sendSettings(container, { docker, reloadable })));
+  });
+}
+
+/** Waits for primary, streams and the synchronous setting. */
+async function awaitHealth(
+  cluster: DeclaredCluster,
+  look: () => Promise<ClusterView | undefined>,
+  tools: Pick<BootstrapTools, 'docker' | 'clock' | 'report'>,
+  deadline: number,
+): Promise<void> {
+  await tools.report.step('the leader accepts writes and every standby streams', async (progress) => {
+    const isHealthy = async () => {
+      const view = existing(cluster, await look());
+      const problems = describe(cluster, view);
+      return problems === '' ? found(view) : notYetIn(view, problems, concernedIn(cluster, view));
+    };
+    const options = waitOptions(firstOf(cluster).container, tools, deadline, progress);
+    await waitUntil('a writable primary and streaming standbys', isHealthy, options);
+  });
+}
+
+function waitOptions(
+  container: string,
+  { docker, clock }: Pick<BootstrapTools, 'docker' | 'clock'>,
+  deadline: number,
+  progress: (line: string) => void,
+): WaitOptions {
+  const fix = `${seeLogs(container, docker)}, then deploy again: it resumes from here`;
+  return { deadline, every: 60, fix, clock, progress };
+}
+
+function existing({ prefix }: DeclaredCluster, view: ClusterView | undefined): ClusterView {
+  if (view === undefined) throw new Error(`no container of cluster ${prefix} is left`);
+  return view;
+}
+
+/** The server that creates the first data. */
+function firstOf({ nodes }: DeclaredCluster): DeclaredCluster['nodes'][number] {
+  return nodes.reduce((first, node) => (node.id < first.id ? node : first));
+}
+
+/** Declared servers and members. A removed member's container may still exist while Terraform deletes it. */
+function concernedIn({ nodes }: DeclaredCluster, { members }: ClusterView): number[] {
+  return [...nodes, ...members].map(({ id }) => id);
+}
+
+/** What the bootstrap still waits for; empty if there is nothing. */
+function describe(cluster: DeclaredCluster, view: ClusterView): string {
+  const absent = cluster.nodes
+    .filter(({ id }) => findNode(view, id) === undefined)
+    .map(({ container }) => `${container}: the container is missing`);
+  const concerned = concernedIn(cluster, view);
+  const nodes = view.nodes.filter(({ id }) => concerned.includes(id));
+  // No hook can repair a link, and the cluster serves meanwhile.
+  const links = networkProblems(view);
+  const problems = problemsOf({ ...view, nodes }).filter((problem) => !links.includes(problem));
+  return [...absent, ...problems].join('; ');
 }
 
 async function answerOf(
@@ -132,7 +217,7 @@ class Bootstrap {
 
   async form({ configure, initialize, clone }: Extract<BootstrapPlan, { kind: 'form' }>): Promise<void> {
     const { docker, report } = this.#tools;
-    const first = this.#first();
+    const first = firstOf(this.#cluster);
     if (configure.length > 0) {
       await report.step('secrets sent', async () => this.#configure(configure, { form: true }));
     }
@@ -162,7 +247,7 @@ class Bootstrap {
       const leads = async () => {
         const view = await this.#view();
         const leader = leaderOf(view);
-        return leader === undefined ? notYet(this.#describe(view)) : found(leader);
+        return leader === undefined ? notYet(describe(this.#cluster, view)) : found(leader);
       };
       await this.#wait('the Raft group to form and elect a leader', leads, deadlines.group, progress);
     });
@@ -186,28 +271,8 @@ class Bootstrap {
     for (const node of newcomers) await addMember(node, { ...this.#tools, sql, look });
   }
 
-  /** Sends the settings that need no restart. One server goes first, so that invalid settings reach no other. */
-  async reload(): Promise<void> {
-    const { docker, report } = this.#tools;
-    const { reloadable, nodes } = this.#cluster;
-    await report.step('settings that need no restart are the declared ones', async () => {
-      const [first, ...others] = nodes.map(({ container }) => container);
-      if (first !== undefined) await sendSettings(first, { docker, reloadable });
-      await Promise.all(others.map(async (container) => sendSettings(container, { docker, reloadable })));
-    });
-  }
-
-  /** Wait for primary, streams and the synchronous setting. */
   async healthy(deadline: number): Promise<void> {
-    const { report } = this.#tools;
-    await report.step('the leader accepts writes and every standby streams', async (progress) => {
-      const isHealthy = async () => {
-        const view = await this.#view();
-        const problems = this.#describe(view);
-        return problems === '' ? found(view) : notYetIn(view, problems, this.#concerned(view));
-      };
-      await this.#wait('a writable primary and streaming standbys', isHealthy, deadline, progress);
-    });
+    await awaitHealth(this.#cluster, this.#look, this.#tools, deadline);
   }
 
   async #configure(ids: readonly number[], { form }: { form: boolean }): Promise<void> {
@@ -242,37 +307,14 @@ class Bootstrap {
     probe: () => Promise<ProbeResult<T>>,
     deadline: number,
     progress: (line: string) => void,
-    container = this.#first().container,
+    container = firstOf(this.#cluster).container,
   ): Promise<T> {
-    const fix = `${seeLogs(container, this.#tools.docker)}, then deploy again: it resumes from here`;
-    return waitUntil(what, probe, { deadline, every: 60, fix, clock: this.#tools.clock, progress });
+    return waitUntil(what, probe, waitOptions(container, this.#tools, deadline, progress));
   }
 
   async #view(): Promise<ClusterView> {
     this.#reading ??= this.#look().finally(() => (this.#reading = undefined));
-    const view = await this.#reading;
-    if (view === undefined) throw new Error(`no container of cluster ${this.#cluster.prefix} is left`);
-    return view;
-  }
-
-  #absent(view: ClusterView): string[] {
-    return this.#cluster.nodes
-      .filter(({ id }) => findNode(view, id) === undefined)
-      .map(({ container }) => `${container}: the container is missing`);
-  }
-
-  /** Declared servers and members. A removed member's container may still exist while Terraform deletes it. */
-  #concerned({ members }: ClusterView): number[] {
-    return [...this.#cluster.nodes, ...members].map(({ id }) => id);
-  }
-
-  #describe(view: ClusterView): string {
-    const concerned = this.#concerned(view);
-    const nodes = view.nodes.filter(({ id }) => concerned.includes(id));
-    // No hook can repair a link, and the cluster serves meanwhile.
-    const links = networkProblems(view);
-    const problems = problemsOf({ ...view, nodes }).filter((problem) => !links.includes(problem));
-    return [...this.#absent(view), ...problems].join('; ');
+    return existing(this.#cluster, await this.#reading);
   }
 
   /** Records that the group has formed, and its members. */
@@ -282,11 +324,6 @@ class Bootstrap {
     // load again: npm run rotate-key may have changed the key in the meantime
     this.#secrets = { ...(store.load() ?? this.#secrets), formed: true, members };
     store.save(this.#secrets);
-  }
-
-  /** The one that creates the first data. */
-  #first(): DeclaredCluster['nodes'][number] {
-    return this.#node(Math.min(...this.#cluster.nodes.map(({ id }) => id)));
   }
 
   #node(id: number): DeclaredCluster['nodes'][number] {

@@ -6,8 +6,6 @@ import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { rollOrder } from '../../../cluster/roll-order.js';
 import { UserError } from '../../lib/errors.js';
-import { afresh } from '../../lib/one-reading.js';
-import { readCluster } from '../../access/read.js';
 import { readServerFacts } from '../../access/server-facts.js';
 import {
   declaredSettings,
@@ -19,9 +17,7 @@ import {
   type Declared,
 } from '../settings/declared-settings.js';
 import { seeLogs } from '../shared/node-commands.js';
-import { endPause } from '../leader/pause.js';
 import { restartServer, type RestartTools } from './restart-server.js';
-import { copyPauseRecord } from '../../migrations/untimed-pause.js';
 
 type Cluster = Declared & Pick<HookCluster, 'nodes'>;
 
@@ -33,16 +29,12 @@ type Cluster = Declared & Pick<HookCluster, 'nodes'>;
  */
 export async function enforceSettings(cluster: Cluster, tools: RestartTools): Promise<boolean> {
   const { live } = tools;
-  // an interrupted restart leaves failover paused, or a record that would end the user's next pause
-  await copyPauseRecord(live);
-  const view = await readCluster(live);
-  if (view !== undefined) await endPause(live, view);
   const servers = await Promise.all(cluster.nodes.map(async (node) => inspect(node, cluster, tools)));
   const waiting = servers.filter(({ settings }) => settings.length > 0);
   const primary = servers.find(({ standby }) => !standby);
   const order = rollOrder(waiting, () => true, { primary: primary?.id, primaryFirst: primary?.lowers === true });
   for (const server of order.flat()) {
-    await afresh(async () => restartServer(server, tools));
+    await restartServer(server, tools);
     const { settings } = await inspect(server, cluster, tools);
     if (settings.length > 0)
       throw notInForce(

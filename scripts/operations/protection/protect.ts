@@ -2,7 +2,8 @@
 import { definitionHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsVolume, hostPorts, volumeName } from '../../../cluster/topology.js';
-import { askParts } from '../../access/observation.js';
+import type { PartAnswer } from '../../access/image/volume-reading.js';
+import { answersIn, askParts, type Observation } from '../../access/observation.js';
 import { holderLabels, readProtection, type Holder } from '../../access/protection.js';
 import { required } from '../../lib/shell.js';
 import type { Docker } from '../../access/docker.js';
@@ -33,6 +34,35 @@ export async function applyProtection(cluster: HookCluster, tools: Tools): Promi
   if (holders.length > 0) await report.step('the data is no longer protected', async () => remove(holders, docker));
 }
 
+/** Whether applyProtection() would change nothing. Pure. */
+export function isProtectionApplied(
+  cluster: HookCluster,
+  seen: Observation<'protection'>,
+  holders: readonly Holder[],
+): boolean {
+  const wanted = cluster.protectData ? wantedHolders(cluster).map(({ container }) => container) : [];
+  const markers = answersIn(
+    seen,
+    'protection',
+    cluster.nodes.map(({ container }) => container),
+  );
+  return (
+    holders.length === wanted.length &&
+    holders.every(({ container, running }) => running && wanted.includes(container)) &&
+    markers.every((marker) => isMarked(marker, cluster))
+  );
+}
+
+function isMarked(marker: PartAnswer, { protectData }: HookCluster): boolean {
+  return marker.ok && (marker.stdout !== '') === protectData;
+}
+
+function wantedHolders(cluster: HookCluster) {
+  const ofBackups = cluster.machines === undefined ? [backupsVolume(cluster.prefix)] : [];
+  const volumes = [...cluster.nodes.map(({ volume }) => volume), ...ofBackups];
+  return volumes.map((volume) => ({ volume, ...holderOf(volume, cluster) }));
+}
+
 /** Lets Terraform delete the volume of a server that has left for good. A declared server keeps its holder. */
 export async function releaseVolume(
   id: number,
@@ -47,9 +77,7 @@ export async function releaseVolume(
 
 /** Starts a holder for each of the cluster's volumes, and then removes the other `holders`. */
 export async function hold(cluster: HookCluster, holders: readonly Holder[], { docker, report }: Tools): Promise<void> {
-  const ofBackups = cluster.machines === undefined ? [backupsVolume(cluster.prefix)] : [];
-  const volumes = [...cluster.nodes.map(({ volume }) => volume), ...ofBackups];
-  const wanted = volumes.map((volume) => ({ volume, ...holderOf(volume, cluster) }));
+  const wanted = wantedHolders(cluster);
   const starts = wanted.flatMap(({ volume, container, run }) => {
     const present = holders.find((holder) => holder.container === container);
     if (present === undefined) return [{ volume, args: run }];
@@ -97,12 +125,13 @@ async function change(args: readonly string[], engine: Engine): Promise<void> {
   required(await engine.run(args, { deadline }, what), `protectData cannot be applied: ${what}${where}`, fix);
 }
 
-async function markServers({ nodes, protectData }: HookCluster, docker: Docker): Promise<void> {
+async function markServers(cluster: HookCluster, docker: Docker): Promise<void> {
+  const { nodes, protectData } = cluster;
   const command = snippets.protect(protectData);
   await Promise.all(
     nodes.map(async ({ container }) => {
       const { protection } = await askParts(docker, container, ['protection'], { deadline });
-      if (protection.ok && (protection.stdout !== '') === protectData) return;
+      if (isMarked(protection, cluster)) return;
       const outcome = await runIn(docker, container, command, { deadline });
       required(outcome, `protectData cannot be applied: ${container}`, fix);
     }),

@@ -4,13 +4,22 @@ import { openWatch } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { systemClock } from '../../lib/clock.js';
 import { nestedReport, type Report } from '../../lib/report.js';
-import { onlyReading } from '../../lib/one-reading.js';
+import { ownProblemsOf } from '../../status/health.js';
 import { readStatus } from '../../status/read-status.js';
 import { outsideProblems } from '../../status/takeover.js';
 import { configureExporter, configurePoolers } from '../clients/companions.js';
 import { awaitReplay, reachVerdict } from './reach-verdict.js';
 import { settle } from '../shared/settle.js';
-import type { Run } from '../shared/step.js';
+import type { Run, Work } from '../shared/step.js';
+
+export const servers: Work = {
+  reads: ['view'],
+  isDue: ({ seen: { view } }) => view === undefined || ownProblemsOf(view).length > 0,
+  async apply(run) {
+    await awaitServers(run);
+    return 'all';
+  },
+};
 
 export async function awaitServers({ report, withLive }: Pick<Run, 'report' | 'withLive'>): Promise<void> {
   await report.step('the servers work together', async (progress) =>
@@ -19,10 +28,14 @@ export async function awaitServers({ report, withLive }: Pick<Run, 'report' | 'w
 }
 
 /** A hook configures its new containers, and `start` those that do not work. */
-export async function configureCompanions(run: Run): Promise<void> {
-  if (run.hook === 'pooler' || run.hook === 'exporter') await configure(run.hook, run, run.report);
-  else run.healthy = await awaitVerdict(run);
-}
+export const companions: Work = {
+  isDue: () => true,
+  async apply(run) {
+    if (run.hook === 'pooler' || run.hook === 'exporter') await configure(run.hook, run, run.report);
+    else run.healthy = await awaitVerdict(run);
+    return [];
+  },
+};
 
 /** Call once the servers have settled. @throws UserError with the problems that npm run status names */
 export async function awaitVerdict(run: Run): Promise<ClusterView> {
@@ -31,16 +44,16 @@ export async function awaitVerdict(run: Run): Promise<ClusterView> {
     await configure(companion, run, quiet);
     run.report.note(`the ${companion === 'pooler' ? 'poolers' : 'exporter'} did not work: configured again`);
   };
-  // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
-  const look = async () => onlyReading(async () => run.withLive(readStatus));
+  // as status does, so that the verdict includes a login through the published port
+  const look = async () => run.withNewLive(readStatus);
   return run.report.step('the cluster is healthy', async (progress) =>
     reachVerdict({ look, repair, clock: systemClock, progress, isRestored: run.isRestored }),
   );
 }
 
 /** The verdict on a cluster without a primary. @throws UserError */
-export async function expectFollowing({ report, withLive }: Run): Promise<ClusterView> {
-  const look = async () => withLive(readStatus);
+export async function expectFollowing({ report, withNewLive }: Run): Promise<ClusterView> {
+  const look = async () => withNewLive(readStatus);
   const view = await report.step('the servers are healthy', async (progress) =>
     awaitReplay({ look, clock: systemClock, progress }),
   );

@@ -3,22 +3,28 @@ import { lastingPart, type Declaration } from '../../../cluster/declaration.js';
 import { readHookCall, readHookCatalog } from '../../../cluster/hook-input.js';
 import type { HookName } from '../../../cluster/hooks.js';
 import { openDocker } from '../../access/docker.js';
-import { readMode } from '../../access/mode.js';
-import { withDeployedLive, withLive } from '../../access/open.js';
+import { modeIn } from '../../access/mode.js';
+import { refreshSecrets } from '../../access/recover-secrets.js';
 import { isPassive } from '../../access/site.js';
 import type { ClusterView } from '../../access/view.js';
 import { UserError } from '../../lib/errors.js';
 import { openReport, type Report } from '../../lib/report.js';
-import { withOneReading } from '../../lib/one-reading.js';
 import { siteRefusal } from '../sites/rules.js';
 import { awaitServers, awaitVerdict, expectFollowing } from './health.js';
-import type { Run, Step } from '../shared/step.js';
+import { look } from './look.js';
+import { Sessions } from './sessions.js';
+import type { Fact, Run, Step, Work } from '../shared/step.js';
 import { steps } from './steps.js';
 
-/** Runs the steps of `hook` with what Terraform has handed to this process. */
-export async function reconcileHook(hook: HookName, report: Report = openReport()): Promise<void> {
+/**
+ * Runs the steps of `hook` with what Terraform has handed to this process.
+ *
+ * @param first work of that hook alone, which may change the cluster's mode. @default - there is none
+ */
+export async function reconcileHook(hook: HookName, report: Report = openReport(), first?: Work): Promise<void> {
   const declaration = { cluster: readHookCall(hook, process.env).cluster, catalog: readHookCatalog(process.env) };
-  await runSteps({ ...openRun(declaration, { report }), hook }, ({ hooks }) => hooks.includes(hook));
+  const own = steps.filter(({ hooks }) => hooks.includes(hook));
+  await runPass(declaration, { report, hook, first, steps: own }, () => undefined);
 }
 
 export interface ReconcileOptions extends Partial<Pick<Run, 'storedBy' | 'isRestored'>> {
@@ -34,37 +40,76 @@ export interface ReconcileOptions extends Partial<Pick<Run, 'storedBy' | 'isRest
  * @throws UserError when a step fails, or the cluster does not become healthy
  */
 export async function reconcileAll(declaration: Declaration, options: ReconcileOptions): Promise<ClusterView> {
-  const run = openRun(lastingPart(declaration), options);
-  await runSteps(run, () => true);
-  if (run.healthy !== undefined) return run.healthy;
-  if (isPassive(run.site ?? {})) return expectFollowing(run);
-  await awaitServers(run);
-  return awaitVerdict(run);
+  return runPass(lastingPart(declaration), { ...options, steps }, async (run) => {
+    if (run.healthy !== undefined) return run.healthy;
+    if (isPassive(run.site ?? {})) return expectFollowing(run);
+    await awaitServers(run);
+    return awaitVerdict(run);
+  });
 }
 
 /** Like reconcileAll(), for a cluster that needs a deploy. Its `nodes` are those that run. It does not wait for health. */
 export async function reconcileBeforeDeploy(declaration: Declaration, options: ReconcileOptions): Promise<void> {
-  await runSteps(openRun(lastingPart(declaration), options), ({ beforeDeploy }) => beforeDeploy === true);
+  const needed = steps.filter(({ beforeDeploy }) => beforeDeploy === true);
+  await runPass(lastingPart(declaration), { ...options, steps: needed }, () => undefined);
 }
 
-function openRun({ cluster, catalog }: Declaration, { dockerProvider, storedBy, ...rest }: ReconcileOptions): Run {
-  let hasSecrets = false;
-  const connect: Run['withLive'] = async (work) => {
-    // the servers are asked for them once
-    const open = hasSecrets ? withLive : withDeployedLive;
-    hasSecrets = true;
-    return open({ prefix: cluster.prefix, dockerProvider }, work);
+interface Pass extends ReconcileOptions {
+  readonly hook?: HookName;
+  readonly first?: Work | undefined;
+  readonly steps: readonly Step[];
+}
+
+/** Observes the cluster, applies the steps that are due, and observes again what one of them has changed. */
+async function runPass<T>(declaration: Declaration, pass: Pass, finish: (run: Run) => T | Promise<T>): Promise<T> {
+  const { cluster } = declaration;
+  const tools = { docker: openDocker(), sessions: new Sessions(cluster.prefix, pass.dockerProvider) };
+  const applyIfDue = async (run: Run, work: Work, later: readonly Work[]) => {
+    if (!work.isDue(run)) return;
+    const outdated = await work.apply(run);
+    if (outdated === 'all') tools.sessions.close();
+    const facts = factsOf(later).filter((fact) => outdated === 'all' || outdated.includes(fact));
+    if (facts.length > 0) run.seen = await look(cluster, facts, tools, outdated === 'all' ? undefined : run.seen);
   };
-  return { cluster, catalog, hook: undefined, storedBy, docker: openDocker(), withLive: connect, ...rest };
-}
-
-async function runSteps(run: Run, isDue: (step: Step) => boolean): Promise<void> {
-  await withOneReading(async () => {
-    const { mode, site } = await readMode(run.cluster.prefix, run.docker);
-    const refusal = siteRefusal(run.cluster, site);
+  try {
+    const seen = await look(cluster, factsOf([pass.first ?? [], pass.steps].flat()), tools);
+    const run = openRun(declaration, pass, { ...tools, seen });
+    if (pass.first !== undefined) await applyIfDue(run, pass.first, pass.steps);
+    const { mode, site } = modeIn(run.seen);
+    const refusal = siteRefusal(cluster, site);
     if (refusal !== undefined) throw new UserError(refusal);
     run.site = site;
-    const due = steps.filter((step) => isDue(step) && step.modes[mode] === 'run');
-    for (const step of due) await step.run(run);
-  });
+    const ofMode = pass.steps.filter(({ modes }) => modes[mode] === 'run');
+    for (const [index, step] of ofMode.entries()) await applyIfDue(run, step, ofMode.slice(index + 1));
+    return await finish(run);
+  } finally {
+    tools.sessions.close();
+  }
+}
+
+/** The mode needs the records, and a login the secrets. */
+function factsOf(works: readonly Work[]): Fact[] {
+  return works.flatMap(({ reads = [] }) => ['records' as const, 'secrets' as const, ...reads]);
+}
+
+function openRun(
+  { cluster, catalog }: Declaration,
+  { hook, storedBy, isRestored, report }: Pass,
+  { docker, sessions, seen }: Pick<Run, 'docker' | 'seen'> & { readonly sessions: Sessions },
+): Run {
+  let hasSecrets = false;
+  const withLive: Run['withLive'] = async (work) => {
+    // once, because a step may send or write them
+    if (!hasSecrets) {
+      hasSecrets = true;
+      await refreshSecrets(docker, cluster.prefix, undefined, run.seen);
+    }
+    return work(await sessions.open());
+  };
+  const withNewLive: Run['withLive'] = async (work) => {
+    sessions.close();
+    return withLive(work);
+  };
+  const run = { cluster, catalog, hook, storedBy, isRestored, report, docker, seen, withLive, withNewLive };
+  return run;
 }

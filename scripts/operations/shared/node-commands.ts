@@ -10,6 +10,7 @@ import type { Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { askState, type NodeAnswer, type NodeState } from '../../access/node-state.js';
+import type { Observation } from '../../access/observation.js';
 import { ofNode, runIn, type NodeCommand } from '../../access/image/client.js';
 import { sendTls } from './send-tls.js';
 
@@ -105,6 +106,18 @@ export async function sendSettings(
   const input = reloadable === '' ? '' : `${reloadable}\n`;
   const { ok, cause } = await runIn(docker, container, ofNode('settings'), { input, deadline });
   if (!ok) throw new UserError(`${container}, settings of PostgreSQL: ${cause}`);
+}
+
+/** The declared servers for which sendSettings() would change something, or may. Pure. */
+export function lackingSettings(
+  { nodes, reloadable }: { readonly nodes: readonly Pick<NodeSpec, 'container'>[]; readonly reloadable: string },
+  seen: Observation<'settings' | 'settingsCheck'>,
+): string[] {
+  const hasThem = (container: string) => {
+    const parts = seen.servers.find((one) => one.container?.container === container)?.fromContainer;
+    return parts?.settingsCheck.ok === true && parts.settings.ok && parts.settings.stdout.trimEnd() === reloadable;
+  };
+  return nodes.map(({ container }) => container).filter((container) => !hasThem(container));
 }
 
 /** Like sendSettings, but only reports a failure. The server may be broken, which a later health check explains. */

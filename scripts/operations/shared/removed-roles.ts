@@ -9,10 +9,11 @@ import type { Catalog } from '../../../cluster/catalog.js';
 import { declarationRecord } from '../../access/declaration-record.js';
 import type { Docker } from '../../access/docker.js';
 import {
+  changeServerRecords,
   readServerRecords,
-  writeServerRecord,
   type RecordKind,
   type ServerRecords,
+  type WriteRecord,
 } from '../../access/server-records.js';
 import { removedRoles } from '../../catalog/removed-roles.js';
 
@@ -24,7 +25,7 @@ const declaredRoles = {
   schema: z.object({ catalog: z.object({ roles: z.array(z.object({ name: z.string() })) }).optional() }),
 };
 
-/** removedRolesIn() for a caller without an observation. @throws RecordsUnansweredError */
+/** The roles that a deploy of `declared` has to lock out. @throws RecordsUnansweredError */
 export async function readRemovedRoles(
   prefix: string,
   docker: Docker,
@@ -33,14 +34,27 @@ export async function readRemovedRoles(
   return removedRolesIn(await readServerRecords(prefix, docker), declared);
 }
 
-/** The roles that a deploy of `declared` has to lock out. Pure. */
+/** As readRemovedRoles(). Pure. */
 export function removedRolesIn(records: ServerRecords, declared: Catalog | undefined): string[] {
   const deployed = records.get(declaredRoles)?.catalog?.roles.map(({ name }) => name) ?? [];
   return removedRoles([...deployed, ...(records.get(removedRecord) ?? [])], declared);
 }
 
-/** Call it under the cluster's lock. @throws RecordsUnansweredError */
-export async function storeRemovedRoles(prefix: string, docker: Docker, roles: readonly string[]): Promise<void> {
-  const stored = (await readServerRecords(prefix, docker)).get(removedRecord) ?? [];
-  if (!isDeepStrictEqual(stored, roles)) await writeServerRecord(prefix, docker, removedRecord, roles);
+/** Whether exactly `roles` wait in their record. Pure. */
+export function hasRemovedRoles(records: ServerRecords, roles: readonly string[]): boolean {
+  return isDeepStrictEqual(records.get(removedRecord) ?? [], roles);
+}
+
+/** For changeServerRecords(). */
+export async function writeRemovedRoles(
+  records: ServerRecords,
+  write: WriteRecord,
+  roles: readonly string[],
+): Promise<void> {
+  if (!hasRemovedRoles(records, roles)) await write(removedRecord, roles);
+}
+
+/** Call it under the cluster's lock, when they are locked out. @throws RecordsUnansweredError */
+export async function forgetRemovedRoles(prefix: string, docker: Docker): Promise<void> {
+  await changeServerRecords(prefix, docker, async (records, write) => writeRemovedRoles(records, write, []));
 }

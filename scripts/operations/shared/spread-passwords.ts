@@ -52,23 +52,42 @@ export async function spreadPasswords(
 ): Promise<ChosenSecrets | undefined> {
   const chosen = await recoverFromServers(docker, prefix);
   if (chosen === undefined) return undefined;
-  const { secrets, history, confirmed, servers } = chosen;
+  const { secrets, history, servers } = chosen;
   cacheSecrets(prefix, secrets, { creates: secrets.formed });
-  const hasChanged = history.app.length > 1 || history.postgres.length > 1 || history.others.length > 0;
-  const lacksHistory = (server: HeldSecrets) =>
-    lists.some((list) => JSON.stringify(server.history?.[list]) !== JSON.stringify(history[list]));
   // first, because a file that is replaced may have the only copy of a former password
-  if (hasChanged && servers.some(lacksHistory)) await recordPasswords(prefix, docker, history);
-  const update = async ({ container, files }: HeldSecrets) => {
-    const outdated = [...new Set([...confirmed, ...withoutPrimary])]
-      .map((role) => passwordFields[role])
-      .filter((field) => files[field]?.isIntact !== true || files[field].lines[0] !== secrets[field]);
-    // an empty server gets all secrets at once
-    if (outdated.length === 0 || (files.replication_password === undefined && files.raft_key === undefined)) return;
+  if (lacksHistory(chosen)) await recordPasswords(prefix, docker, history);
+  const update = async (server: HeldSecrets) => {
+    const [{ container }, outdated] = [server, outdatedOn(server, chosen, withoutPrimary)];
+    if (outdated.length === 0) return;
     const input = outdated.map((field) => `${field}=${secrets[field]}\n`).join('');
     const { ok, problem } = await runIn(docker, container, snippets.replaceSecrets, { input, deadline });
     if (!ok) report.note(`warning: ${container} keeps an outdated password in a file: ${problem}`);
   };
   await Promise.all(servers.map(update));
   return chosen;
+}
+
+/** Whether spreadPasswords() would change no server. Pure. */
+export function arePasswordsSpread(chosen: ChosenSecrets): boolean {
+  return !lacksHistory(chosen) && chosen.servers.every((server) => outdatedOn(server, chosen).length === 0);
+}
+
+function lacksHistory({ history, servers }: ChosenSecrets): boolean {
+  const hasChanged = history.app.length > 1 || history.postgres.length > 1 || history.others.length > 0;
+  const differs = (server: HeldSecrets) =>
+    lists.some((list) => JSON.stringify(server.history?.[list]) !== JSON.stringify(history[list]));
+  return hasChanged && servers.some(differs);
+}
+
+/** The passwords that a server has to be sent. */
+function outdatedOn(
+  { files }: HeldSecrets,
+  { secrets, confirmed }: ChosenSecrets,
+  withoutPrimary: readonly StoredRole[] = [],
+) {
+  // an empty server gets all secrets at once
+  if (files.replication_password === undefined && files.raft_key === undefined) return [];
+  return [...new Set([...confirmed, ...withoutPrimary])]
+    .map((role) => passwordFields[role])
+    .filter((field) => files[field]?.isIntact !== true || files[field].lines[0] !== secrets[field]);
 }

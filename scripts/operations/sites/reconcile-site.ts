@@ -8,9 +8,9 @@ import { systemClock } from '../../lib/clock.js';
 import type { Report } from '../../lib/report.js';
 import type { RollingUpdateLock } from '../../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import { afresh } from '../../lib/one-reading.js';
 import { describeHolder } from '../members/departure-tools.js';
 import { awaitAnswer } from '../shared/node-commands.js';
+import { runsAsDeclared } from '../members/bootstrap.js';
 import type { Run } from '../shared/step.js';
 import { pendingSource } from './rules.js';
 import type { Tools } from '../shared/tools.js';
@@ -36,12 +36,18 @@ function isPromoted(site: Site): boolean {
   return !isPassive(site) && site.promotion?.donor !== undefined;
 }
 
+/** False if reconcileSite() has nothing to do. A server that streams as a member follows no source any more. */
+export function isSiteDue({ cluster, site = {}, seen }: Run): boolean {
+  if (!isPromoted(site)) return site.following !== undefined && cluster.standbyOf !== undefined;
+  return (site.promotion?.latecomers ?? []).length > 0 || !runsAsDeclared(cluster, seen.view);
+}
+
 /** The reconciler's step. Its modules are loaded only for a cluster that has a part among sites. */
 export async function reconcileSite(run: Run): Promise<void> {
   const { cluster, catalog, site = {}, docker, report } = run;
   const { standbyOf } = cluster;
   const { following } = site;
-  if (isPromoted(site)) await afresh(async () => (await import('./latecomers.js')).admitLatecomers(run));
+  if (isPromoted(site)) await (await import('./latecomers.js')).admitLatecomers(run);
   if (following === undefined || standbyOf === undefined) return;
   const [{ followSource }, { sourceStore }] = await Promise.all([
     import('./followers.js'),
@@ -58,7 +64,7 @@ export async function reconcileSite(run: Run): Promise<void> {
     ? { ...following.archive, s3: sourceStore(standby, following.archive) }
     : following.archive;
   await writeSite(cluster.prefix, docker, { ...site, following: { ...following, archive } });
-  await afresh(async () => followSource(standby, { ...following, archive }, { catalog }, run));
+  await followSource(standby, { ...following, archive }, { catalog }, run);
 }
 
 interface Replaced {

@@ -27,6 +27,7 @@ import {
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { problemsOfMembers } from '../../status/health.js';
 import { answeringObjects, type Docker } from '../../access/docker.js';
+import { answersIn, type Observation } from '../../access/observation.js';
 import { copyTls } from '../../access/server-tls.js';
 import type { ClusterView } from '../../access/view.js';
 import { issueCertificate } from './issue.js';
@@ -150,6 +151,33 @@ export async function applyTls(cluster: HookCluster, tools: TlsTools): Promise<T
     });
     if (stage === to) return state;
   }
+}
+
+/**
+ * The TLS of a cluster with `hosts`, if every server has stored it, shows its certificate, and needs no new one. Those
+ * servers have no stages, so the certificate that they show proves that they have reloaded. It only reads local files.
+ *
+ * @param shown the fingerprint that each server shows
+ */
+export function settledTls(
+  cluster: HookCluster,
+  seen: Observation<'tls'>,
+  shown: ReadonlyMap<string, string | undefined>,
+  keepsUsersCertificate: boolean,
+): TlsState | undefined {
+  const { prefix, tls, machines } = cluster;
+  const state = readTls(prefix);
+  if (tls === undefined || machines === undefined || state === undefined) return undefined;
+  if (state.formerAuthorities !== undefined || stageOf(state) !== declaredStage(tls)) return undefined;
+  const isInForce = answersIn(seen, 'tls', serversOf(cluster)).every(
+    (one) =>
+      one.ok &&
+      one.stdout === serverLines(state) &&
+      shown.get(one.container) === firstIn(state.certificate).fingerprint256,
+  );
+  if (!isInForce) return undefined;
+  if (tls.certificate === undefined) return signerOf(state) !== undefined && isCurrent(state, tls) ? state : undefined;
+  return keepsUsersCertificate || usersIdentity(tls, state) === state ? state : undefined;
 }
 
 /**

@@ -13,7 +13,6 @@ import { readCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
 import { queryOf, type Query } from '../../catalog/session.js';
 import { isRefusal, messageOf, UserError } from '../../lib/errors.js';
-import { onlyReading } from '../../lib/one-reading.js';
 import type { Report } from '../../lib/report.js';
 import { terminalLine } from '../../lib/terminal-text.js';
 import { describeIndex, rebuildIndexes } from './indexes.js';
@@ -36,7 +35,7 @@ export async function rebuildForArchitecture(live: Live, report: Report): Promis
   if (primary?.endpoint === undefined) return;
   const query = queryOf(live, primary.endpoint);
   const source = { docker: live.docker, container: primary.container, query };
-  const read = async () => onlyReading(async () => readArchitectureChange(source, surveyDeadline));
+  const read = async () => readArchitectureChange(source, surveyDeadline);
   try {
     const change = await read();
     if (change === undefined) return;

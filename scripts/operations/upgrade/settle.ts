@@ -5,7 +5,6 @@ import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { changeVolume, noImage, serverVolumes, type ServerVolume } from '../../access/server-volumes.js';
 import { decideUpgrade } from '../../access/image/snippets.js';
 import { UserError } from '../../lib/errors.js';
-import { afresh } from '../../lib/one-reading.js';
 import { decide } from './decide.js';
 import type { Tools } from '../shared/tools.js';
 
@@ -23,7 +22,7 @@ export async function settleUpgrade(prefix: string, objects: ClusterObjects, { d
     await Promise.all(chosen.map(async (volume) => tell(volume, command, docker)));
   };
   for (let round = 0; round < rounds; round += 1) {
-    const decision = decide(await afresh(async () => readDataVersions(prefix, objects, docker)));
+    const decision = decide(await readDataVersions(prefix, objects, docker));
     switch (decision.kind) {
       case 'nothing':
         return;

@@ -3,17 +3,16 @@ import type { Declaration } from '../../../cluster/declaration.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
 import { oldestVersion } from '../../../cluster/postgres-version.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { runningVersion } from '../../access/data-versions.js';
+import { runningVersion, runningVersionIn } from '../../access/data-versions.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import { refreshSecrets } from '../../access/recover-secrets.js';
-import { readServerRecords, writeServerRecord } from '../../access/server-records.js';
+import { readServerRecords, recordsIfKnown, writeServerRecord } from '../../access/server-records.js';
 import { upgradeRecord, upgradeTasks } from '../../access/upgrade-record.js';
 import { primaryOf } from '../../access/view.js';
 import { awaitPrimary } from '../../catalog/session.js';
 import { UserError } from '../../lib/errors.js';
 import { nestedReport, type Report } from '../../lib/report.js';
-import { afresh } from '../../lib/one-reading.js';
 import { terminalLine } from '../../lib/terminal-text.js';
 import { archiveNow, makeBackup } from '../backups/make-backup.js';
 import { switchover } from '../leader/switchover.js';
@@ -25,19 +24,30 @@ import { extensionPath, followUp } from './follow-up.js';
 import { askSystemIdentifier } from './link-systems.js';
 import { expectVerified } from './verified.js';
 
+/** False if `seen` shows that upgradePostgres() has nothing to do. */
+export function isUpgradeDue({ cluster: { server }, hook, seen }: Run): boolean {
+  const version = versionOfImage(server.image);
+  if (version === oldestVersion) return false;
+  const [running, records] = [runningVersionIn(seen, server.image), recordsIfKnown(seen)];
+  if (running === undefined || records === undefined) return true;
+  if (running < version) return hook !== undefined;
+  const record = records.get(upgradeRecord);
+  return record?.version === version && record.left.length > 0;
+}
+
 /** Only a deploy begins an upgrade, since only that is reviewed. `start` does what is left of one. */
 export async function upgradePostgres(run: Run): Promise<void> {
-  const { cluster, catalog, hook, docker, report, withLive } = run;
+  const { cluster, catalog, hook, docker, report, withNewLive } = run;
   const { prefix, server } = cluster;
   const version = versionOfImage(server.image);
   if (version === oldestVersion) return;
   if ((await runningVersion(prefix, server.image, docker)) < version) {
     if (hook === undefined) return;
-    await afresh(async () => withLive(async (live) => upgrade(run, version, live, report)));
+    await withNewLive(async (live) => upgrade(run, version, live, report));
   }
   const record = (await readServerRecords(prefix, docker)).get(upgradeRecord);
   if (record?.version !== version || record.left.length === 0) return;
-  await afresh(async () => withLive(async (live) => followUp({ cluster, catalog }, record, live, report)));
+  await withNewLive(async (live) => followUp({ cluster, catalog }, record, live, report));
   // the new Raft group has a new key
   await refreshSecrets(docker, prefix);
   run.healthy = undefined;

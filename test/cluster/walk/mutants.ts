@@ -30,8 +30,8 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   },
   'locked-out-certificate': {
     file: 'scripts/operations/reconcile/steps.ts',
-    from: 'modes: withReader, run: enforceCertificates',
-    to: 'modes: withPrimary, run: enforceCertificates',
+    from: 'modes: withReader, ...certificates',
+    to: 'modes: withPrimary, ...certificates',
     aim: ['tls', 'certificate', 'second-site'],
     finding: /a login at the standby cluster.*client certificate/,
   },

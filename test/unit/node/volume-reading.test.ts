@@ -95,3 +95,11 @@ it('gives the files with a plain shell, as in a temporary container', async () =
   const whole = await askParts(dockerOf(), 'server', allParts, asking);
   expect(whole).toMatchObject(await askParts(dockerOf(), 'server', fileParts, asking));
 });
+
+it('tells settings with their checksum from damaged ones', async () => {
+  const check = async () => (await askParts(dockerOf(), 'server', ['settingsCheck'], asking)).settingsCheck;
+  node.call(`save_settings "work_mem = '8MB'"`);
+  expect(await check()).toMatchObject({ ok: true });
+  node.write(`${volume}/cluster/settings.conf`, "work_mem = '9MB'\n");
+  expect(await check()).toMatchObject({ known: true, ok: false });
+});

@@ -14,7 +14,7 @@ import type { Ended } from '../../../scripts/lib/shell.js';
 import { archiveIn, Failure, type FakeServer, type FakeSite } from './fake-site.js';
 import { execute, infoOf, packages, passwords } from './fake-site-node.js';
 import { decideUpgrade, takeStep } from './fake-site-upgrade.js';
-import type { FakeWorld } from './fake-world.js';
+import type { FakeWorld, Request } from './fake-world.js';
 
 const silence = { exitCode: 126, stderr: 'OCI runtime failed' };
 
@@ -22,6 +22,7 @@ export function transportOf(world: FakeWorld): Transport {
   return {
     async run(args, { input = '' }) {
       await world.arrive();
+      world.requests.push(requestOf(args));
       const usual = { exitCode: 0, signal: null, stdout: '', stderr: '', duration: 1 };
       try {
         const given = docker(world, args, input);
@@ -46,6 +47,11 @@ export function transportOf(world: FakeWorld): Transport {
       return socket;
     },
   };
+}
+
+function requestOf([verb, ...rest]: readonly string[]): Request {
+  if (verb === 'exec') return { kind: 'command', server: rest[1] };
+  return { kind: verb === 'run' ? 'container' : 'query' };
 }
 
 function inspect({ node, condition, site: { cluster } }: FakeServer) {

@@ -51,6 +51,10 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
     };
     return [...Object.entries(facts).flatMap(([word, fact]) => (fact ? word : [])), ...records].join('\n');
   }
+  if (path === settingsFile) {
+    if (server.hasDamagedSettings) throw new Failure('');
+    return '';
+  }
   if (script.includes('preferredPrimary')) return 'no';
   if (path.endsWith('/protected')) return files.has(path) ? 'protected' : '';
   if (path.includes('/records/'))
@@ -132,7 +136,7 @@ function node(world: FakeWorld, server: FakeServer, words: readonly string[], in
       if (step === 'backup' && server.backup === '') throw new Failure('this server has no backup settings');
       return step === 'backup' ? server.backup : '';
     case 'settings':
-      return change(() => void (server.reloadable = input));
+      return change(() => Object.assign(server, { reloadable: input, hasDamagedSettings: false }));
     case 'store-passwords':
     case 'keep-recovery-files':
       return change();

@@ -68,6 +68,8 @@ export class FakeServer {
   access = '';
   /** The settings that need no restart, as they were sent last. */
   reloadable = '';
+  /** The checksum of their file is wrong. */
+  hasDamagedSettings = false;
   /** The files with a wrong checksum in block 3. */
   readonly damaged: string[] = [];
   /** The lines of `takeover status`; undefined for an older image. */

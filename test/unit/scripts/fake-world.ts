@@ -22,10 +22,10 @@ import { versionFile } from '../../../scripts/access/image/paths.js';
 import { systemClock } from '../../../scripts/lib/clock.js';
 import { InterruptedError, isRefusal } from '../../../scripts/lib/errors.js';
 import type { Report } from '../../../scripts/lib/report.js';
-import { endReading } from '../../../scripts/lib/one-reading.js';
 import { backupLines } from '../../../scripts/operations/backups/backup-settings.js';
 import { declarationRecord } from '../../../scripts/access/declaration-record.js';
 import { reconcileAll, reconcileHook } from '../../../scripts/operations/reconcile/reconcile.js';
+import type { Work } from '../../../scripts/operations/shared/step.js';
 import { Source } from '../../../scripts/operations/sites/demotion.js';
 import { archiveOf, openArchive } from '../../../scripts/state/archives.js';
 import { transportOf } from './fake-engine.js';
@@ -39,7 +39,16 @@ export const backup = { s3: { bucket: 'backups', endpoint: 's3.example.com' } };
 /** Before the first request that matches. Of several patterns, each counts after the one before it. */
 export type Point = RegExp | readonly RegExp[];
 
+export interface Request {
+  /** A command in a server, an SQL login, a temporary container, or anything else that an engine is asked. */
+  readonly kind: 'command' | 'login' | 'container' | 'query';
+  /** The container that gets a command or a login. */
+  readonly server?: string | undefined;
+}
+
 export class FakeWorld {
+  /** Everything that has been sent, but SQL statements. */
+  readonly requests: Request[] = [];
   /** Each request that has changed a server, as `east 2 demotion stop west`. */
   readonly changes: string[] = [];
   /** What must never happen. Any of these fails the test. */
@@ -168,18 +177,29 @@ export class FakeWorld {
     return running;
   }
 
-  /** The reconciler's part of a hook of Terraform. */
-  async hook(site: FakeSite, hook: HookName): Promise<void> {
+  /** The reconciler's part of a hook of Terraform. @param first as for reconcileHook() */
+  async hook(site: FakeSite, hook: HookName, first?: Work): Promise<void> {
     const { catalog, cluster } = site.declaration;
     const own = hook === 'protect' && { protected: cluster.protectData ? 'yes' : 'no' };
     vi.stubEnv(hookInputVariable, JSON.stringify({ hook, prefix: site.prefix, ...own }));
     vi.stubEnv(hookDeclarationVariable, catalog && gzipSync(encodeCatalog(catalog)).toString('base64'));
-    await this.command(site, async () => reconcileHook(hook, this.report));
+    await this.command(site, async () => reconcileHook(hook, this.report, first));
   }
 
   /** The reconciler's part of `start`. @param storedBy see Run */
   async start(site: FakeSite, storedBy?: string): Promise<void> {
     await this.command(site, async () => reconcileAll(site.declaration, { report: this.report, storedBy }));
+  }
+
+  /** What `work` sends to the primary of `site`, and to the engine. */
+  async count(site: FakeSite, work: () => Promise<unknown>) {
+    const before = this.requests.length;
+    await work();
+    const own = this.requests
+      .slice(before)
+      .filter(({ server }) => [undefined, site.primary?.node.container].includes(server));
+    const of = (kind: Request['kind']) => own.filter((request) => request.kind === kind).length;
+    return { commands: of('command'), logins: of('login'), containers: of('container'), queries: of('query') };
   }
 
   /** The changes that match, in their order. */
@@ -297,11 +317,11 @@ export class FakeWorld {
       await nextTurn();
       this.#expectAlive();
       this.advance();
-      endReading();
     });
     const query = async ({ port }: pg.Client, text?: string, values: readonly unknown[] = []) => {
       await this.arrive();
       const server = this.server(port);
+      if (text === undefined) this.requests.push({ kind: 'login', server: server.node.container });
       if (!server.serves) throw new Error('connect ECONNREFUSED');
       return {
         rows: text === undefined ? [] : await answerParts(text, values, (...part) => answerSql(this, server, ...part)),

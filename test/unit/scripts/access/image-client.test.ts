@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { readFollowFacts } from '../../../../scripts/access/follow-facts.js';
-import { answerOf, failureCodes, ofNode, ofPooler } from '../../../../scripts/access/image/client.js';
+import { answerOf, failureCodes } from '../../../../scripts/access/image/client.js';
 import { followWordings } from '../../../../scripts/migrations/wordings.js';
 import { outcomeOf } from '../../../../scripts/lib/shell.js';
 import { NodeShell } from '../../node/node-shell.js';
@@ -62,10 +62,4 @@ it.each([
 ])('reads the code of a follower from %j', (lines, code) => {
   const facts = readFollowFacts(`follow_source=a\nfollow_archive=a\nfollow_delay=0\n${lines}`);
   expect([facts?.source, facts?.code]).toEqual(['a', code]);
-});
-
-it('tells the commands that only read from those that begin alike', () => {
-  const reading = [ofNode('backups'), ofNode('follow', 'status'), ofPooler('backends', 'host')];
-  const changing = [ofNode('backup'), ofNode('follow', 'poll'), ofPooler('spare', 'state', '1')];
-  expect([...reading, ...changing].filter(({ onlyReads }) => onlyReads)).toEqual(reading);
 });

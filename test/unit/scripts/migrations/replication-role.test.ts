@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { repairReplicationRole } from '../../../../scripts/migrations/replication-role.js';
-import { mayChange, shared, withOneReading } from '../../../../scripts/lib/one-reading.js';
 import { matchesPassword, verifierOf } from '../../../../scripts/lib/verifier.js';
 import { healthyView, withNode } from '../fakes.js';
 
@@ -14,7 +13,7 @@ async function given(row: Record<string, unknown> | undefined): Promise<string> 
   const sent: string[] = [];
   const query = (_: unknown, text: string) => {
     sent.push(text);
-    return mayChange('servers', () => Promise.resolve(row === undefined ? [] : [row]));
+    return Promise.resolve(row === undefined ? [] : [row]);
   };
   await repairReplicationRole(healthyView(3), { sql: { query, close: () => undefined }, secrets });
   return sent[1] ?? '';
@@ -45,16 +44,6 @@ describe('repairReplicationRole', () => {
     const sent = await given({ rolpassword: verifierOf('another') });
     expect(sent).toContain(`alter role "pgraft_replication" password 'SCRAM-SHA-256$1:`);
     expect(sent).not.toContain('pencil');
-  });
-
-  it.each([
-    ['fits', known, 1],
-    ['is reset', verifierOf('another'), 2],
-  ])('has a pass read the verifiers again only if it must, when the password %s', async (_, rolpassword, expected) => {
-    let readings = 0;
-    const read = async () => shared('servers', 'verifiers', () => Promise.resolve(++readings));
-    await withOneReading(async () => [await read(), await given({ rolpassword }), await read()]);
-    expect(readings).toBe(expected);
   });
 
   it('sets the password of a role that was gone', async () => {

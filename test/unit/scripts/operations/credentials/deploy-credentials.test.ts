@@ -63,7 +63,7 @@ function scene(context: Context) {
   };
   const step = (name: string, run: () => unknown = () => undefined) => {
     for (const one of steps.filter((each) => each.name === name))
-      vi.spyOn(one, 'run').mockImplementation(async () => Promise.resolve(run()));
+      vi.spyOn(one, 'apply').mockImplementation(async () => Promise.resolve(run()).then(() => []));
   };
   for (const name of ['catalog', 'access', 'certificates']) step(name);
   const deploy = async (site: FakeSite) => {

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { withOneReading } from '../../../../../scripts/lib/one-reading.js';
 import { removeOldImages } from '../../../../../scripts/operations/machines/old-images.js';
 import { clusterOn, dockerOver, threeMachines } from '../../fake-machines.js';
 import { silentReport } from '../../fakes.js';
@@ -34,7 +33,7 @@ class Images {
     const report = { ...silentReport(), note: (line: string) => void this.notes.push(line) };
     const deployed = { ...cluster, prefix, server: { ...cluster.server, image: `ours:${tagOf(id)}` } };
     // In a deploy, a question that is asked again gets the earlier answer, unless something was changed since.
-    await withOneReading(async () => removeOldImages(deployed, docker, report));
+    await removeOldImages(deployed, docker, report);
     return this.ids.toReversed().join('');
   }
 

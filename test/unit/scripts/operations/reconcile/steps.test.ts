@@ -1,4 +1,4 @@
-/** Which steps run, and in which order. Here they do nothing; reconcile.test.ts has what they do. */
+/** Which steps run, and in which order. Here all are due, and do nothing; reconcile.test.ts has what they do. */
 import { describe, expect, it, vi } from 'vitest';
 import { siteRecord } from '../../../../../scripts/access/site.js';
 import { reconcileBeforeDeploy } from '../../../../../scripts/operations/reconcile/reconcile.js';
@@ -9,12 +9,15 @@ import { recordOf, twoSites, type TwoSites } from '../sites/two-sites.js';
 async function stepsOf(pass: (sites: TwoSites) => Promise<unknown>, failing?: string): Promise<string[]> {
   const sites = twoSites();
   const names: string[] = [];
-  for (const step of steps)
-    vi.spyOn(step, 'run').mockImplementation(async () => {
+  for (const step of steps) {
+    vi.spyOn(step, 'isDue').mockReturnValue(true);
+    vi.spyOn(step, 'apply').mockImplementation(async () => {
       await Promise.resolve();
       if (step.name === failing) throw new Error(names.join());
       names.push(step.name);
+      return [];
     });
+  }
   await pass(sites).finally(async () => sites.world.end());
   return names;
 }
@@ -31,10 +34,12 @@ describe('a step follows what it depends on', () => {
     ['site', 'servers', 'a server that missed a promotion is no member'],
     ['records', 'backups', 'the sealed key has what the data needs'],
     ['backups', 'upgrade', 'an upgrade begins with a backup'],
-    ['backups', 'passwords', 'a new archive lacks the passwords'],
+    ['backups', 'stored passwords', 'a new archive lacks the passwords'],
     ['backups', 'first backup', 'there is none without an archive'],
     ['servers', 'upgrade', 'it needs every server'],
     ['servers', 'restarts', 'a restart must not cost the majority'],
+    ['servers', 'pause', 'only a primary ends it'],
+    ['pause', 'restarts', 'a restart sets its own'],
     ['servers', 'catalog', 'it needs a primary'],
     ['access', 'catalog', 'a new role must not be open to all for a moment'],
     ['backups', 'architecture', 'commits must be archived during a long rebuild'],
@@ -71,7 +76,7 @@ describe('a hook runs its own steps', () => {
   it.each([
     [
       'join',
-      'version declaration site backups begin empty tls access architecture upgrade passwords restarts extensions certificates',
+      'version declaration site backups begin empty tls pause access architecture upgrade passwords stored passwords restarts extensions certificates',
       'version declaration site access certificates',
     ],
     ['catalog', 'declaration access catalog certificates', 'declaration access certificates'],

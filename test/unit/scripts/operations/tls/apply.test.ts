@@ -15,8 +15,9 @@ import { sendSecrets } from '../../../../../scripts/operations/shared/node-comma
 import { writeArchives } from '../../../../../scripts/state/archives.js';
 import { askStore } from '../../../../../scripts/operations/backups/restore-data.js';
 import { authorityLines } from '../../../../../scripts/operations/backups/stored-authority.js';
-import { adoptTls, applyTls, sendTlsAtOnce } from '../../../../../scripts/operations/tls/apply.js';
+import { adoptTls, applyTls, sendTlsAtOnce, settledTls } from '../../../../../scripts/operations/tls/apply.js';
 import { rotateTls } from '../../../../../scripts/operations/tls/rotate.js';
+import { observe } from '../../../../../scripts/access/observation.js';
 import { checkSettings } from '../../../../../cluster/settings/checks.js';
 import { issued, writeIdentity } from '../../../../support/certificates.js';
 import { failed, fakeDocker, healthyView, ok, unanswered } from '../../fakes.js';
@@ -299,5 +300,36 @@ describe('the servers of hosts', () => {
     };
     expect(await mostAtOnce({ hosts })).toBe(3);
     expect(await mostAtOnce({ hosts: { ...hosts, 3: 'root@192.0.2.4' } })).toBe(1);
+  });
+});
+
+describe('servers with hosts need nothing sent', () => {
+  async function settled({ shows = (own: string): string | undefined => own, settings = {} } = {}) {
+    const seen = await observe('pgraft', world.docker, { parts: ['tls'] });
+    const own = firstIn(world.state()?.certificate ?? '').fingerprint256;
+    const shown = new Map(world.servers.map(({ container, node }) => [container, node === 3 ? shows(own) : own]));
+    return settledTls({ ...declared({ ...required, ...settings }), machines: [] }, seen, shown, false);
+  }
+
+  beforeEach(async () => {
+    await world.deploy(required);
+  });
+
+  it('if each has stored the certificate and shows it', async () => {
+    expect(await settled()).toEqual(readTls('pgraft'));
+    expect(await settled()).toBeDefined();
+  });
+
+  it.each(['another', undefined])('unless one shows %s', async (shown) => {
+    expect(await settled({ shows: () => shown })).toBeUndefined();
+  });
+
+  it.each([ok(''), unanswered])('unless one has lost it, or does not tell', async (answer) => {
+    world.override = (name) => (name === 'pgraft-replica1' ? answer : undefined);
+    expect(await settled()).toBeUndefined();
+  });
+
+  it('unless the certificate needs another name', async () => {
+    expect(await settled({ settings: { tls: { names: ['db.example.com'] } } })).toBeUndefined();
   });
 });
