@@ -14,14 +14,14 @@ let project: ClusterProject;
 const idOf = async (name: string) => docker('inspect', '--format', '{{.Id}}', project.container(name));
 const members = async () => project.sqlAtPrimary('select count(*) from pgraft_get_nodes()');
 
-/** Deploys `context`, and kills Terraform at `line`. Its state is then as if it had saved nothing of that deploy. */
+/** Deploys `context`, and kills Terraform with its children at `line`. Its state is then as if it had saved nothing of that deploy. */
 async function killAt(line: RegExp, context: Context): Promise<void> {
   const path = project.file('terraform.cluster.tfstate');
   const before = readFileSync(path);
   project.configure(context);
   const act = () => {
     for (const { pid } of terraformBelow(process.pid, process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform'))
-      process.kill(pid, 'SIGKILL');
+      process.kill(-pid, 'SIGKILL');
   };
   const killed = await runAtTerminal(project, 'npm start', { line }, { act });
   expect([killed.interrupted, killed.status], killed.output).toEqual([true, 1]);
@@ -45,6 +45,16 @@ afterAll(async () => {
   await project.close();
 });
 
+it('deploy has a new member leave before it deletes its volume, once the growth is reverted', async () => {
+  await killAt(/terraform_data\.join: Creation complete/, { nodes: 3 });
+  expect(await members()).toBe('3');
+  project.configure({ nodes: 2 });
+  const deployed = await project.run('node', ['scripts/run.mjs', 'deploy']);
+  expect(deployed.status, deployed.output).toBe(0);
+  expect((await project.objects()).filter((name) => name.includes('replica2'))).toEqual([]);
+  await expectSettled(['primary', 'replica1']);
+});
+
 it('start keeps the server that a killed growth has made, as the review says', async () => {
   await killAt(/docker_container\.replica2: Creation complete/, { nodes: 3 });
   const made = await idOf('replica2');
@@ -65,16 +75,6 @@ it('plain cdktf deploy rolls back the server that a killed roll has replaced, on
   const servers = ['primary', 'replica1', 'replica2'];
   for (const name of servers) expect(await project.sql(name, 'show shared_buffers')).toBe(usual);
   await expectSettled(servers);
-});
-
-it('deploy has a new member leave before it deletes its volume, once the growth is reverted', async () => {
-  await killAt(/terraform_data\.join: Creation complete/, { nodes: 4 });
-  expect(await members()).toBe('4');
-  project.configure({ nodes: 3 });
-  const deployed = await project.run('node', ['scripts/run.mjs', 'deploy']);
-  expect(deployed.status, deployed.output).toBe(0);
-  expect((await project.objects()).filter((name) => name.includes('replica3'))).toEqual([]);
-  await expectSettled(['primary', 'replica1', 'replica2']);
 });
 
 it('plain cdktf destroy removes what the state lacks, too', async () => {
