@@ -76,20 +76,6 @@ export function runsUnder(ancestor, describe = describeProcess, from = process.p
   return ancestors(describe, from).some(({ parent }) => parent === ancestor);
 }
 
-/**
- * The terraform (or tofu) processes among the descendants of process `root`.
- *
- * @param {number} root
- * @param {string} binary
- * @returns {ProcessFacts[]}
- */
-export function terraformBelow(root, binary, processes = listProcesses()) {
-  const children = processes.filter(({ parent }) => parent === root);
-  return children.flatMap((child) =>
-    isTerraform(child, binary) ? [child] : terraformBelow(child.pid, binary, processes),
-  );
-}
-
 /** Every terraform (or tofu) process of this machine. */
 export function runningTerraform(binary = process.env['TERRAFORM_BINARY_NAME']) {
   return listProcesses().filter((facts) => facts.pid === callerOfHook() || isTerraform(facts, binary));

@@ -7,7 +7,6 @@ import { claimOutputDirectory, stateDirectory } from '../../cluster/state-path.j
 import { SettingsError } from '../../cluster/settings/checks.js';
 import { withoutForeign } from '../../base/terraform-run.mjs';
 import { oldestVersion } from '../../base/requirements.mjs';
-import { hasColours } from './progress.js';
 import { UserError } from './errors.js';
 import { isInstalled, projectDirectory } from './paths.js';
 import type { Shell } from './shell.js';
@@ -76,21 +75,12 @@ function isOwn(directory: string, root: string, prefix: string): boolean {
   }
 }
 
-/** Disables colours in synthesis and in Terraform, which has only a flag for that. */
-const withoutColours: Readonly<Record<string, string>> = {
-  FORCE_COLOR: '0',
-  ...Object.fromEntries(['init', 'plan', 'apply', 'destroy'].map((command) => [`TF_CLI_ARGS_${command}`, '-no-color'])),
-};
-
 /** Additional environment variables for Terraform and for synthesis. */
-export function terraformEnvironment(
-  program: string,
-  terminal = process.stdout.isTTY,
-  env: Environment = process.env,
-): Record<string, string> {
+export function terraformEnvironment(program: string, env: Environment = process.env): Record<string, string> {
   return {
     ...withoutForeign({ ...projectEnvironment(projectDirectory), ...env }),
-    ...(!hasColours(terminal, env) && withoutColours),
+    // their output goes to a log
+    FORCE_COLOR: '0',
     ...engineVariables(env),
     CHECKPOINT_DISABLE: '1',
     TERRAFORM_BINARY_NAME: program,

@@ -1,6 +1,6 @@
 /** R49: a deploy that lowers a limit leaves nothing behind that stops writes. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { terraformBelow } from '../../scripts/lib/processes.mjs';
+import { terraformBelow } from '../support/terraform-below.js';
 import { eventually } from '../support/eventually.js';
 import { OwnApp } from '../support/own-app.js';
 import { docker, run } from '../support/shell.js';

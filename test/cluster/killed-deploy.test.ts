@@ -1,7 +1,7 @@
 /** A standalone cluster whose Terraform is killed before it has saved a new container in the state (decision 0042). */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { terraformBelow } from '../../scripts/lib/processes.mjs';
+import { terraformBelow } from '../support/terraform-below.js';
 import { ClusterProject, type Context } from '../support/cluster-project.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { faultsOfNothing, runAtTerminal } from '../support/interrupted.js';

@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } fr
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { writePrivateFile } from '../../scripts/lib/paths.js';
-import { terraformBelow } from '../../scripts/lib/processes.mjs';
+import { terraformBelow } from '../support/terraform-below.js';
 import { ClusterProject, type Context } from '../support/cluster-project.js';
 import { awaitUnlocked } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';

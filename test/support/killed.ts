@@ -2,7 +2,7 @@
 import { readlinkSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { terraformBelow } from '../../scripts/lib/processes.mjs';
+import { terraformBelow } from './terraform-below.js';
 import type { Context } from './cluster-project.js';
 import type { Ended } from './shell.js';
 import type { WrittenCluster } from './written-cluster.js';

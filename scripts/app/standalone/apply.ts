@@ -7,7 +7,7 @@ import { openDocker } from '../../access/docker.js';
 import { whyUnreachable } from '../../access/engines.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { markDeploy } from '../../operations/adoption/last-deploy.js';
+import { hasRemembered, markDeploy, type LastDeploy } from '../../operations/adoption/last-deploy.js';
 import { rebuiltSerial } from '../../operations/adoption/rebuilt-state.js';
 import { readPlan } from '../../plan/terraform-plan.js';
 import { changeRecord } from '../../state/deploy-record.js';
@@ -19,19 +19,21 @@ import { openTerraformLog, type TerraformLog } from './terraform-log.js';
  * The caller holds the locks.
  *
  * @param output gets each line that Terraform has printed
+ * @param last the servers' record of this folder's last deploy
  * @throws UserError when Terraform fails; InterruptedError
  */
 export async function applyStandalone(
   plan: SavedPlan,
   cluster: HookCluster,
-  output: (line: string) => void,
+  { output, last }: { readonly output: (line: string) => void; readonly last: LastDeploy | undefined },
 ): Promise<void> {
   const { prefix } = cluster;
   const log = openTerraformLog(prefix, output);
   log.add([...plan.text.split('\n'), '']);
   if (!plan.isEmpty && readPlan(await plan.json()).loss !== undefined) throw new UserError(lossText(cluster));
-  await markDeploy(prefix, openDocker());
-  if (await isWorthApplying(plan, prefix)) {
+  const applies = await isWorthApplying(plan, prefix);
+  if (applies || !hasRemembered(prefix, last)) await markDeploy(prefix, openDocker());
+  if (applies) {
     changeRecord(prefix, { unfinished: true });
     await runApply(plan, cluster, log);
   }

@@ -41,7 +41,7 @@ export async function synthesizeStandalone(
   const terraform = await findTerraform($);
   const env = {
     ...projectEnvironment(projectDirectory),
-    ...terraformEnvironment(terraform, false),
+    ...terraformEnvironment(terraform),
     ...variables,
     TF_IN_AUTOMATION: '1',
   };

@@ -12,7 +12,7 @@ import { findUnmanaged } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { expectOwnStates } from '../../state/terraform-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import { withLocks } from '../../operations/entry/enter.js';
+import { withLocks, type Admitted } from '../../operations/entry/enter.js';
 import { takeRemembered } from '../../operations/adoption/remembered-settings.js';
 import { isNewToFolder, readStanding, type Standing } from '../../operations/adoption/standing.js';
 import type { Tools } from '../../operations/shared/tools.js';
@@ -27,24 +27,27 @@ export interface CaughtUp {
   readonly lags: boolean;
   /** Another folder has deployed the cluster, and this one had no state of it. */
   readonly isNewHere: boolean;
+  /** The servers' record of the last deploy, if that was this folder's. */
+  readonly last?: Standing['last'];
 }
 
 /**
  * The caller holds the lock.
  *
  * @param startsServers whether stopped servers may be started, in order to be asked
+ * @param seen what the servers have answered under that lock
  * @throws UserError when the state is another cluster's, or lacks objects of this one and cannot be rebuilt
  */
 export async function catchUpForDeploy(
   given: ClusterSettings,
   tools: Tools,
-  { startsServers = false } = {},
+  { startsServers = false, seen }: { readonly startsServers?: boolean; readonly seen?: Admitted } = {},
 ): Promise<CaughtUp> {
   const { prefix } = given;
-  const standing = await compare(prefix, tools);
+  const standing = await compare(prefix, tools, seen);
   const settings = withRemembered(given, standing, tools);
-  const { kind, isNewHere } = standing;
-  if (kind !== 'behind') return { settings, lags: await isLagging(prefix, standing, tools), isNewHere };
+  const { kind, isNewHere, last } = standing;
+  if (kind !== 'behind') return { settings, lags: await isLagging(prefix, standing, tools), isNewHere, last };
   if (isNewHere)
     tools.report.note(
       `another ${projectNoun} has deployed cluster ${prefix}; a deploy gives it the settings of this one. For a second cluster, set PGRAFT_PREFIX`,
@@ -116,9 +119,13 @@ async function lacksContainers(prefix: string, { docker }: Tools): Promise<boole
   return (await findUnmanaged(prefix, docker)).some(({ kind }) => kind === 'container');
 }
 
-async function compare(prefix: string, { docker }: Tools): Promise<Standing & { readonly isNewHere: boolean }> {
+async function compare(
+  prefix: string,
+  { docker }: Tools,
+  seen?: Admitted,
+): Promise<Standing & { readonly isNewHere: boolean }> {
   await expectOwnStates(prefix);
-  const standing = await readStanding(prefix, docker);
+  const standing = await readStanding(prefix, docker, seen);
   return { ...standing, isNewHere: await isNewToFolder(prefix, standing, docker) };
 }
 

@@ -70,8 +70,8 @@ export async function startCluster(given: ClusterSettings, options: StartOptions
   // the warnings of this stack's synthesis are printed only by the cdktf CLI
   for (const doubt of doubtsOf(given)) report.note(`warning: ${doubt}`);
   await checkHosts(given, options);
-  return prepareAndEnter('start', { prefix, what: commandName('start') }, async () => {
-    const caughtUp = await catchUpForDeploy(given, { docker: openDocker(), report }, { startsServers: true });
+  return prepareAndEnter('start', { prefix, what: commandName('start') }, async (seen) => {
+    const caughtUp = await catchUpForDeploy(given, { docker: openDocker(), report }, { startsServers: true, seen });
     const checkRoom = once(async () => {
       await preflight(caughtUp.settings, report);
       options.beforeDeploy?.();
@@ -84,7 +84,7 @@ export async function startCluster(given: ClusterSettings, options: StartOptions
 
 /** The caller holds both locks. */
 async function deployStandalone(
-  { settings, lags, isNewHere }: CaughtUp,
+  { settings, lags, isNewHere, last }: CaughtUp,
   checkRoom: () => Promise<void>,
   { report, confirm, isReviewed = false, isRestored, output }: StartOptions,
 ): Promise<ClusterView> {
@@ -122,7 +122,7 @@ async function deployStandalone(
       return plan;
     },
     apply: async (plan) =>
-      applyStandalone({ ...plan, env: { ...plan.env, ...pending?.hookVariables() } }, cluster, output),
+      applyStandalone({ ...plan, env: { ...plan.env, ...pending?.hookVariables() } }, cluster, { output, last }),
     finish: async () => reconcileAll({ cluster, catalog: catalogOf(settings) }, { report, dockerProvider, isRestored }),
   }).catch(async (error: unknown) => {
     // the refusal of a check says more than Terraform's error for the same cause

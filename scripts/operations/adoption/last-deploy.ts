@@ -3,6 +3,7 @@
  * without the servers' id is behind: its Terraform state is not believed, and is rebuilt.
  */
 import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { readRemembered, rememberedSettingsPath } from '../../../cluster/settings/load.js';
@@ -34,6 +35,11 @@ export async function markDeploy(prefix: string, docker: Docker): Promise<void> 
     await recordDeployHere(prefix, id);
     return before?.finished;
   });
+}
+
+/** Whether `last` has this folder's settings.json as it is now. */
+export function hasRemembered(prefix: string, last: LastDeploy | undefined): boolean {
+  return isDeepStrictEqual(last?.remembered, readRemembered(rememberedSettingsPath(projectDirectory, prefix)));
 }
 
 /**

@@ -4,7 +4,8 @@ import { otherClusterText } from '../../../cluster/marker.js';
 import { lockInfoPath, statePath } from '../../../cluster/state-path.js';
 import type { Docker } from '../../access/docker.js';
 import { identityRecord } from '../../access/identity.js';
-import { ifMajority, readServerRecords } from '../../access/server-records.js';
+import type { Observation } from '../../access/observation.js';
+import { ifMajority, readServerRecords, recordsIfKnown } from '../../access/server-records.js';
 import { isDeployUnfinished, isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { listObjects } from '../../preflight/guards.js';
 import { UserError } from '../../lib/errors.js';
@@ -29,9 +30,12 @@ export interface Standing {
   readonly identity?: string | undefined;
 }
 
-/** @throws UserError when the state is damaged; UnreachableError */
-export async function readStanding(prefix: string, docker: Docker): Promise<Standing> {
-  const records = await ifMajority(readServerRecords(prefix, docker));
+/**
+ * @param seen spares a request if a majority of the servers has answered it
+ * @throws UserError when the state is damaged; UnreachableError
+ */
+export async function readStanding(prefix: string, docker: Docker, seen?: Observation<'records'>): Promise<Standing> {
+  const records = (seen && recordsIfKnown(seen)) ?? (await ifMajority(readServerRecords(prefix, docker)));
   const [last, applied] = [records?.get(lastDeployRecord), records?.get(declarationRecord)];
   if (applied?.cluster.ownStack === true || records?.hasServers === false) return { kind: 'unknown', applied };
   const held = { last, applied, dropped: records?.get(droppedRecord), identity: records?.get(identityRecord)?.id };

@@ -6,16 +6,16 @@
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { volumeName } from '../../../cluster/topology.js';
 import { answeringObjects, openDocker, type Docker } from '../../access/docker.js';
+import { dockerOn } from '../../access/engine.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
 import { openReport } from '../../lib/report.js';
+import { required } from '../../lib/shell.js';
+import type { NamedObject } from '../../preflight/guards.js';
 import { archiveBeforeTeardown } from '../backups/make-backup.js';
 import { pullManaged } from '../checks/stack-state.js';
 import { findUnmanagedIn, unprovenText } from '../checks/unmanaged.js';
 import { deployedRaftAddress } from '../members/departure.js';
 import { awaitReplacement } from './await-replacement.js';
-import { removeLeftover } from './remove-leftover.js';
-
-const removal = { force: true, retry: 'run this again' };
 
 /**
  * Call it where Terraform has not created the container of server `node` in this run. The server goes as in a roll, and
@@ -41,7 +41,7 @@ export async function removeUnmanagedServer(cluster: HookCluster, node: number):
   const raftAddress = deployedRaftAddress(cluster.nodes.find(({ id }) => id === node)?.raftAddress ?? '', server);
   await awaitReplacement({ hook: 'roll', prefix, node, container, containerId, present: 'yes', raftAddress }, cluster);
   await docker.stop([container]);
-  await removeLeftover(leftover, docker, removal);
+  await removeLeftover(leftover, docker);
   return true;
 }
 
@@ -59,8 +59,15 @@ export async function sweepBeforeTeardown(cluster: HookCluster, docker: Docker):
   if (cluster.backup !== undefined && cluster.nodes.some(({ id }) => used.includes(volumeName(cluster.prefix, id))))
     await archiveBeforeTeardown(cluster.prefix, openReport());
   const rest = own.filter(({ kind, name }) => kind === 'network' || (kind === 'volume' && used.includes(name)));
-  for (const object of containers) await removeLeftover(object, docker, removal);
+  for (const object of containers) await removeLeftover(object, docker);
   // Terraform may not have removed the containers that use them yet
   for (const { kind, id, machine } of rest)
     await docker.engines.find((engine) => engine.machine?.id === machine?.id)?.remove(kind, [id]);
+}
+
+/** By its id, since the name may be another container's by now. */
+async function removeLeftover({ name, id }: NamedObject, docker: Docker): Promise<void> {
+  const engine = docker.engineOf(name);
+  const outcome = await engine.remove('container', [id], { force: true });
+  required(outcome, `docker container rm ${name}`, `see ${dockerOn(engine)} ps --all, then run this again`);
 }

@@ -296,16 +296,13 @@ describe('the stacks', () => {
   it('hear nothing of what the shell has for other projects', () => {
     const others = { TF_WORKSPACE: 'staging', TF_CLI_ARGS_apply: '-target=x', TF_DATA_DIR: '/tmp/x', TF_LOG: 'debug' };
     const shell = { ...others, HOME: '/nowhere' };
-    expect(terraformEnvironment('tofu', true, shell)).toEqual({
+    expect(terraformEnvironment('tofu', shell)).toEqual({
+      FORCE_COLOR: '0',
       CHECKPOINT_DISABLE: '1',
       TERRAFORM_BINARY_NAME: 'tofu',
       TF_WORKSPACE: '',
       TF_CLI_ARGS_apply: '',
       TF_DATA_DIR: '',
-    });
-    expect(terraformEnvironment('tofu', false, shell)).toMatchObject({
-      TF_CLI_ARGS_apply: '-no-color',
-      TF_CLI_ARGS_plan: '-no-color',
     });
   });
 });

@@ -7,7 +7,7 @@ import {
   isDestroy,
   isTearingDown,
   readPsLine,
-  terraformBelow,
+  runningTerraform,
   type ProcessFacts,
 } from '../../../../scripts/lib/processes.mjs';
 
@@ -94,27 +94,13 @@ describe('ancestorTerraform', () => {
   });
 });
 
-describe('terraformBelow', () => {
-  const processes: readonly ProcessFacts[] = [
-    { pid: 40, parent: 1, command: ['node', 'cdktf', 'deploy', '*'] },
-    { pid: 50, parent: 40, command: ['/opt/tf-1.11', 'apply'] },
-    { pid: 60, parent: 40, command: ['node', 'main.ts'] },
-    { pid: 70, parent: 60, command: ['terraform', 'version'] },
-    { pid: 80, parent: 1, command: ['terraform', 'apply'] },
-  ];
-
-  it('finds only the descendants of a process', () => {
-    const pids = (binary: string) => terraformBelow(40, binary, [...processes]).map(({ pid }) => pid);
-    expect(pids('/opt/tf-1.11')).toEqual([50, 70]);
-    expect(pids('terraform')).toEqual([70]);
-  });
-
-  it('looks at the processes of this machine', async () => {
+describe('the running Terraform', () => {
+  it('is looked for among the processes of this machine', async () => {
     const child = spawn('sh', ['-c', 'echo; read line; exit 0'], { stdio: ['pipe', 'pipe', 'ignore'] });
     try {
       // at the event spawn, Linux may not have set up its command line yet
       await once(child.stdout, 'data');
-      expect(terraformBelow(process.pid, 'sh').map(({ pid }) => pid)).toContain(child.pid);
+      expect(runningTerraform('sh').map(({ pid }) => pid)).toContain(child.pid);
     } finally {
       child.stdin.end();
     }
