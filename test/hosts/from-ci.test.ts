@@ -16,7 +16,7 @@ import { psql } from './application.js';
 import { commandDeadline, hostsSetting } from './operator.js';
 import { openRig, type Rig } from './rig.js';
 import { operatorAddress } from './rig/network.js';
-import { openStore } from './store.js';
+import { openStore, whileStoreHangs } from './store.js';
 
 vi.setConfig({ testTimeout: commandDeadline, hookTimeout: commandDeadline });
 
@@ -197,9 +197,10 @@ it('fails a Dangerous pull request, and stops its deploy', async () => {
   expect(await sql('select count(*) from pg_database where datname = $$shop$$')).toBe('1');
 });
 
-it('deploys what is merged', async () => {
-  const { status, output } = await newRunner(setting).job('gitlab', 'production');
+it('deploys what is merged, although the backup store hangs', async () => {
+  const { status, output } = await whileStoreHangs(rig, async () => newRunner(setting).job('gitlab', 'production'));
   expect(status, output).toBe(0);
+  expect(output).toContain('could not confirm that backups work');
   expect(await sql('show work_mem')).toBe('8MB');
 });
 

@@ -17,7 +17,8 @@ export async function openStore(rig: Rig): Promise<Readonly<Record<string, unkno
   const directory = join(rig.directory, 'store');
   mkdirSync(join(directory, 'data', 'backups'), { recursive: true });
   await issueStoreCertificate(directory, operatorAddress);
-  const start = ['sh', '-c', 'exec setsid -f "$@" </dev/null >log 2>&1', 'sh', await ensureRclone(), ...serveArguments];
+  const server = ['sh', '-c', 'echo $$ >pid; exec "$@"', 'sh', await ensureRclone(), ...serveArguments];
+  const start = ['sh', '-c', 'exec setsid -f "$@" </dev/null >log 2>&1', 'sh', ...server];
   await rig.network.operator.run(start, ['pid'], { cwd: directory });
   const log = () => readFileSync(join(directory, 'log'), 'utf8');
   await eventually('the store to listen', log, (text) => text.includes(serving), 30_000);
@@ -27,4 +28,13 @@ export async function openStore(rig: Rig): Promise<Readonly<Record<string, unkno
     certificate: join(directory, 'store.pem'),
   };
   return { schedule: 'never', s3, recipients: [await identityToRecipient(storeIdentity)] };
+}
+
+/** Runs `work` while the store accepts connections and answers nothing. */
+export async function whileStoreHangs<T>(rig: Rig, work: () => Promise<T>): Promise<T> {
+  const cwd = join(rig.directory, 'store');
+  const signal = async (name: string) =>
+    rig.network.operator.run(['sh', '-c', `kill -${name} "$(cat pid)"`], ['pid'], { cwd });
+  await signal('STOP');
+  return work().finally(async () => signal('CONT'));
 }
