@@ -23,6 +23,8 @@ export type Situation =
       readonly view: ClusterView;
       /** @default - a deploy does not compare the servers before it stops one */
       readonly comparison?: Comparison | undefined;
+      /** Not in `view`, because no deploy waits for the backups. @default - none is known */
+      readonly backupFailure?: string | undefined;
     }
   | { readonly kind: 'absent' }
   | { readonly kind: 'unknown'; readonly problem: string; readonly withoutDocker: boolean };

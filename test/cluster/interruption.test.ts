@@ -45,4 +45,13 @@ describe('Ctrl-C in plain cdktf, which kills Terraform where it is:', () => {
     expect(again.status, again.output).toBe(0);
     expect(await faultsOfNothing(project)).toEqual([]);
   });
+
+  it('a first deploy interrupted once the first server has its data goes on after an edit that replaces the servers', async () => {
+    const broken = await runAtTerminal(project, 'cdktf deploy', { line: /has data and accepts connections/ });
+    expect(broken.interrupted, broken.output).toBe(true);
+    project.configure({ postgresSettings: { shared_buffers: '64MB' } });
+    const again = await runAtTerminal(project, 'cdktf deploy');
+    expect(again.status, again.output).toBe(0);
+    expect(await project.sqlAtPrimary('show shared_buffers')).toBe('64MB');
+  });
 });

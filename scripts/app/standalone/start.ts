@@ -123,7 +123,14 @@ async function deployStandalone(
     },
     apply: async (plan) =>
       applyStandalone({ ...plan, env: { ...plan.env, ...pending?.hookVariables() } }, cluster, { output, last }),
-    finish: async () => reconcileAll({ cluster, catalog: catalogOf(settings) }, { report, dockerProvider, isRestored }),
+    async finish({ isEmpty }) {
+      // a restored cluster has a new archive, which must work
+      const hasDeployed = !isEmpty && isRestored !== true;
+      return reconcileAll(
+        { cluster, catalog: catalogOf(settings) },
+        { report, dockerProvider, isRestored, hasDeployed },
+      );
+    },
   }).catch(async (error: unknown) => {
     // the refusal of a check says more than Terraform's error for the same cause
     await (isRefusal(error) ? checks : checks.catch(() => undefined));

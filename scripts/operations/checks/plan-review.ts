@@ -20,6 +20,7 @@ import { answeringObjects, openDocker } from '../../access/docker.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
+import { readBackups } from '../../status/backups.js';
 import { withDisksOfSilent } from '../../status/disks.js';
 import { readUnloggedRelations } from '../../access/unlogged-relations.js';
 import { primaryOf } from '../../access/view.js';
@@ -127,6 +128,7 @@ export interface ReviewOptions {
   readonly unrefreshed?: string | undefined;
 }
 
+const backupsDeadline = 5_000;
 const unasked: Situation = { kind: 'unknown', problem: '--state-only asks no machine', withoutDocker: true };
 
 /**
@@ -316,10 +318,14 @@ async function readSituation(
       const view = await withDisksOfSilent(read, live.docker);
       if (live.sql !== undefined) {
         const { containers } = await answeringObjects(settings.prefix, live.docker);
-        const verified = await withVerification(live, view);
+        const endpoint = primaryOf(view)?.endpoint;
+        const [verified, backups] = await Promise.all([
+          withVerification(live, view),
+          endpoint && readBackups(live.sql, endpoint, backupsDeadline),
+        ]);
         const reason = view.members.length > 1 ? whyCompared(containers, verified.verification) : undefined;
         const comparison = reason && { reason, cost: await costOfComparison(live, view, load) };
-        return { kind: 'live', view: verified, comparison };
+        return { kind: 'live', view: verified, comparison, backupFailure: backups?.failure };
       }
       // as before a first deploy: there is no server to have the secrets
       if (view.nodes.every(({ unreachable }) => unreachable === true)) return { kind: 'live', view };

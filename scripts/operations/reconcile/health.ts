@@ -3,12 +3,13 @@ import type { Companion } from '../../../cluster/image-tag.js';
 import { openWatch } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { systemClock } from '../../lib/clock.js';
+import { isRefusal } from '../../lib/errors.js';
 import { nestedReport, type Report } from '../../lib/report.js';
-import { ownProblemsOf } from '../../status/health.js';
+import { ownProblemsOf, problemsOf } from '../../status/health.js';
 import { readStatus } from '../../status/read-status.js';
 import { outsideProblems } from '../../status/takeover.js';
 import { configureExporter, configurePoolers } from '../clients/companions.js';
-import { awaitReplay, reachVerdict } from './reach-verdict.js';
+import { awaitReplay, lacksOnlyBackups, reachVerdict } from './reach-verdict.js';
 import { settle } from '../shared/settle.js';
 import type { Run, Work } from '../shared/step.js';
 
@@ -45,10 +46,21 @@ export async function awaitVerdict(run: Run): Promise<ClusterView> {
     run.report.note(`the ${companion === 'pooler' ? 'poolers' : 'exporter'} did not work: configured again`);
   };
   // as status does, so that the verdict includes a login through the published port
-  const look = async () => run.withNewLive(readStatus);
-  return run.report.step('the cluster is healthy', async (progress) =>
-    reachVerdict({ look, repair, clock: systemClock, progress, isRestored: run.isRestored }),
-  );
+  let last: ClusterView | undefined;
+  const look = async () => {
+    // a look that fails leaves no view to judge by
+    last = undefined;
+    return (last = await run.withNewLive(readStatus));
+  };
+  try {
+    return await run.report.step('the cluster is healthy', async (progress) =>
+      reachVerdict({ look, repair, clock: systemClock, progress, isRestored: run.isRestored }),
+    );
+  } catch (error) {
+    if (run.hasDeployed !== true || !isRefusal(error) || last === undefined || !lacksOnlyBackups(last)) throw error;
+    run.report.note(`warning: the change is deployed, but the backups do not work: ${problemsOf(last).join('; ')}`);
+    return last;
+  }
 }
 
 /** The verdict on a cluster without a primary. @throws UserError */

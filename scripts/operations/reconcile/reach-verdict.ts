@@ -5,7 +5,9 @@ import { debounce, type Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { architectureProblems } from '../../status/architecture.js';
-import { ownProblemsOf, problemsOf } from '../../status/health.js';
+import { backupProblems } from '../../status/backup-lines.js';
+import { ownProblemsOf, problemsOf, unescapedProblemsOf } from '../../status/health.js';
+import { archivingProblems } from '../../status/pressure-remarks.js';
 import { brokenCompanions } from '../../status/sidecars.js';
 import { slotProblems } from '../../status/slot-lines.js';
 import { followFactsOf, onlyLags } from '../../status/standby.js';
@@ -62,6 +64,13 @@ export async function reachVerdict({ look, repair, clock, progress, isRestored }
     return problems.length === 0 ? found(whole) : notYet(problems.join('; '));
   };
   return waitUntil('a healthy cluster', healthy, { ...wait, ...(progress && { progress }) });
+}
+
+/** Whether the cluster has problems, and all of them are those of its backups, as in an outage of the store. */
+export function lacksOnlyBackups(view: ClusterView): boolean {
+  if (view.backups === undefined || view.backups.missingSince !== undefined) return false;
+  const [problems, ofBackups] = [unescapedProblemsOf(view), [...archivingProblems(view), ...backupProblems(view)]];
+  return problems.length > 0 && problems.every((problem) => ofBackups.includes(problem));
 }
 
 /** For a standby cluster. Only a lag is waited for beyond the deadline, while the servers that have it replay. */

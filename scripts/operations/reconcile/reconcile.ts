@@ -27,7 +27,7 @@ export async function reconcileHook(hook: HookName, report: Report = openReport(
   await runPass(declaration, { report, hook, first, steps: own }, () => undefined);
 }
 
-export interface ReconcileOptions extends Partial<Pick<Run, 'storedBy' | 'isRestored'>> {
+export interface ReconcileOptions extends Partial<Pick<Run, 'storedBy' | 'isRestored' | 'hasDeployed'>> {
   readonly report: Report;
   /** For the status page. */
   readonly dockerProvider?: ClusterView['provider'];
@@ -36,7 +36,7 @@ export interface ReconcileOptions extends Partial<Pick<Run, 'storedBy' | 'isRest
 /**
  * Runs every step. Call it under the cluster's lock, when all declared containers exist and were started.
  *
- * @returns the status, which is healthy but for outsideProblems()
+ * @returns the status, which is healthy but for outsideProblems(), and with `hasDeployed` but for its backups
  * @throws UserError when a step fails, or the cluster does not become healthy
  */
 export async function reconcileAll(declaration: Declaration, options: ReconcileOptions): Promise<ClusterView> {
@@ -94,7 +94,7 @@ function factsOf(works: readonly Work[]): Fact[] {
 
 function openRun(
   { cluster, catalog }: Declaration,
-  { hook, storedBy, isRestored, report }: Pass,
+  { hook, storedBy, isRestored, hasDeployed, report }: Pass,
   { docker, sessions, seen }: Pick<Run, 'docker' | 'seen'> & { readonly sessions: Sessions },
 ): Run {
   let hasSecrets = false;
@@ -110,6 +110,18 @@ function openRun(
     sessions.close();
     return withLive(work);
   };
-  const run = { cluster, catalog, hook, storedBy, isRestored, report, docker, seen, withLive, withNewLive };
+  const run = {
+    cluster,
+    catalog,
+    hook,
+    storedBy,
+    isRestored,
+    hasDeployed,
+    report,
+    docker,
+    seen,
+    withLive,
+    withNewLive,
+  };
   return run;
 }

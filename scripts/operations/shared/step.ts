@@ -41,6 +41,8 @@ export interface Run extends Declaration {
   readonly storedBy: string | undefined;
   /** See StartOptions. */
   readonly isRestored?: boolean | undefined;
+  /** Terraform has just applied a change. Backups that fail are then a warning, as in a user's stack. @default false */
+  readonly hasDeployed?: boolean | undefined;
   /** The latest observation. It has the facts that the remaining steps read. */
   seen: Seen;
   /** As it was when the pass began. */

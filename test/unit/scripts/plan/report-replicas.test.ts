@@ -29,6 +29,14 @@ function reviewed(before: Partial<World>, after: Partial<World>, more: Partial<R
 
 const voters = ({ quorum }: Review) => [quorum.before?.servers, quorum.after?.servers];
 
+it('a review names backups that are failing, and stays Safe', () => {
+  const situation = { kind: 'live', view: healthyView(3), backupFailure: 'the store is away' } as const;
+  expect(reviewed({}, reporting, { situation })).toMatchObject({
+    level: 'safe',
+    remarks: [expect.stringMatching(/^Backups are failing: the store is away\./)],
+  });
+});
+
 describe('the review of report replicas', () => {
   it('adds one without changing the majority', () => {
     const made = reviewed({}, reporting);
