@@ -23,16 +23,6 @@ export function hasNewerImage({ containers }: Pick<ClusterObjects, 'containers'>
   return containers.some(({ image = '' }) => versionOfImage(image) !== oldestVersion);
 }
 
-/** dataVersionsIn() for a caller without an observation. */
-export async function readDataVersions(
-  prefix: string,
-  objects: ClusterObjects,
-  docker: Docker,
-  image?: string,
-): Promise<DataVersion[]> {
-  return dataVersionsIn(await observe(prefix, docker, { parts: ['dataVersion'], objects, image }));
-}
-
 /** Every volume, also of stopped servers and of machines that do not answer. One that is marked lost has none. Pure. */
 export function dataVersionsIn({ prefix, objects, servers }: Observation<'dataVersion'>): DataVersion[] {
   const silent = withoutLost(objects.machines).flatMap(({ id, problem }) =>
@@ -60,14 +50,9 @@ export function newestOf(servers: readonly DataVersion[]): number | undefined {
   return versions.length === 0 ? undefined : Math.max(...versions);
 }
 
-/** dataVersionIn() for a caller without an observation. */
+/** The version of a cluster's data; undefined if it has none. @throws UserError if no volume tells */
 export async function readDataVersion(prefix: string, docker: Docker): Promise<number | undefined> {
-  return dataVersionIn(await observe(prefix, docker, { parts: ['dataVersion'] }));
-}
-
-/** The version of a cluster's data; undefined if it has none. Pure. @throws UserError if no volume tells */
-export function dataVersionIn(seen: Observation<'dataVersion'>): number | undefined {
-  const servers = dataVersionsIn(seen);
+  const servers = dataVersionsIn(await observe(prefix, docker, { parts: ['dataVersion'] }));
   const [version, unread] = [newestOf(servers), servers.find(({ problem }) => problem !== undefined)];
   if (version !== undefined || unread === undefined) return version;
   throw new UserError(

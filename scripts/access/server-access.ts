@@ -65,13 +65,9 @@ function accessOf(answers: readonly (HeldAccess | string)[]): AccessAnswers {
   return { held, silent: answers.filter((answer) => typeof answer === 'string'), newest };
 }
 
-/** policyOf() the running servers. */
+/** The policy in force. @throws UserError when no server tells */
 export async function readAccess(prefix: string, docker: Docker): Promise<AccessPolicy> {
-  return policyOf(await askAccess(await runningServers(prefix, docker), docker, true));
-}
-
-/** The policy in force. Pure. @throws UserError when no server tells */
-export function policyOf({ held, silent, newest }: AccessAnswers): AccessPolicy {
+  const { held, silent, newest } = await askAccess(await runningServers(prefix, docker), docker, true);
   if (held.length > 0) return newest?.policy ?? noRules;
   const cause = silent.join('; ') || 'none runs';
   throw new UserError(

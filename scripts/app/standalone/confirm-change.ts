@@ -4,7 +4,7 @@ import { catalogOf } from '../../../cluster/catalog.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { openDocker } from '../../access/docker.js';
-import { ifMajority } from '../../access/server-records.js';
+import { ifMajority, readServerRecords } from '../../access/server-records.js';
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { seemsStandalone } from '../../lib/own-stack.js';
@@ -16,7 +16,7 @@ import { reviewText } from '../../plan/markdown.js';
 import { withoutSecrets } from '../../plan/redact.js';
 import { isDeclaredDifferently } from '../../plan/state.js';
 import { readPlan } from '../../plan/terraform-plan.js';
-import { readRemovedRoles } from '../../operations/shared/removed-roles.js';
+import { removedRolesIn } from '../../operations/shared/removed-roles.js';
 import type { PlannedChange } from './start.js';
 
 const stays = 'nothing was deployed';
@@ -56,6 +56,6 @@ async function isEdited({ settings, plan }: PlannedChange): Promise<boolean> {
     if (isDeclaredDifferently(planned, { cluster, catalog })) return true;
   }
   // after a failed deploy, only the servers know which roles it has declared
-  const removed = await ifMajority(readRemovedRoles(settings.prefix, openDocker(), catalog));
-  return removed !== undefined && removed.length > 0;
+  const records = await ifMajority(readServerRecords(settings.prefix, openDocker()));
+  return records !== undefined && removedRolesIn(records, catalog).length > 0;
 }

@@ -44,15 +44,10 @@ interface Usage {
   readonly silent: readonly string[];
 }
 
-/** usageIn() for a caller without an observation. */
+/** Where the servers' backups go. Writes nothing. */
 export async function askArchives({ prefix, docker, containers }: Servers): Promise<Usage> {
   const asked = containers ?? (await runningServers(prefix, docker));
   return usageOf(await askEach(docker, asked, 'backupSettings', { deadline }));
-}
-
-/** Where the servers' backups go. Pure. @param containers as in Servers */
-export function usageIn(seen: Observation<'backupSettings'>, containers?: readonly string[]): Usage {
-  return usageOf(answersIn(seen, 'backupSettings', containers));
 }
 
 function usageOf(answers: readonly ContainerAnswer[]): Usage {
@@ -136,7 +131,7 @@ export function areArchivesRecorded(
   seen: Observation<'records' | 'backupSettings'>,
   containers: readonly string[],
 ): boolean {
-  const [usage, local] = [usageIn(seen, containers), readArchives(seen.prefix)];
+  const [usage, local] = [usageOf(answersIn(seen, 'backupSettings', containers)), readArchives(seen.prefix)];
   if (usage.silent.length > 0 || !isRecorded(seen, record, [...local])) return false;
   const known = { ...usage, recorded: recordsIfKnown(seen)?.get(record), local };
   return disputedArchives(known).length === 0 && isDeepStrictEqual(mergeArchives(known), local);

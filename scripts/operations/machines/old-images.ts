@@ -20,8 +20,8 @@ export async function removeOldImages(cluster: HookCluster, docker: Engines, rep
   const images = declaredImages(cluster);
   const tidy = async (engine: Engine) => {
     try {
-      const old = await Promise.all(images.map(async (image) => imagesBefore(image, cluster.prefix, engine)));
-      const removed = await remove([...old.flat(), ...(await oldStages(engine))], engine);
+      const before = images.map(async (image) => imagesBefore(image, cluster.prefix, engine));
+      const removed = await remove((await Promise.all([...before, oldStages(engine)])).flat(), engine);
       if (removed > 0) report.note(`old images removed from ${engine.name}: ${removed}`);
     } catch (error) {
       if (!(error instanceof UserError)) throw error;

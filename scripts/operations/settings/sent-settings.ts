@@ -4,22 +4,20 @@ import type { BackupSettings } from '../../../cluster/settings/backup.js';
 import { archiveList, archiveOf } from '../../state/archives.js';
 import type { SentSettings } from '../../plan/changes.js';
 import type { Docker } from '../../access/docker.js';
-import type { PartAnswers } from '../../access/image/volume-reading.js';
 import { askParts } from '../../access/observation.js';
 import { orUndefined } from '../../lib/errors.js';
 
 const deadline = 10_000;
 
-const sentParts = ['settings', 'backupSettings', 'backupPlan', 'records'] as const;
-
-/** sentSettingsOf() for a caller without an observation. */
+/** Undefined if the server does not tell. */
 export async function readSentSettings(container: string, docker: Docker): Promise<SentSettings | undefined> {
-  return sentSettingsOf(await askParts(docker, container, sentParts, { deadline }));
-}
-
-/** Undefined if the server does not tell. Pure. @param parts `fromContainer` of an observed server */
-export function sentSettingsOf(parts: PartAnswers<(typeof sentParts)[number]>): SentSettings | undefined {
-  const { settings, backupSettings: store, backupPlan: plan, records } = parts;
+  const parts = ['settings', 'backupSettings', 'backupPlan', 'records'] as const;
+  const {
+    settings,
+    backupSettings: store,
+    backupPlan: plan,
+    records,
+  } = await askParts(docker, container, parts, { deadline });
   if (!settings.ok) return undefined;
   const reloadable = settings.stdout.trimEnd();
   if (!store.ok) return store.known && store.code === 'no-backups' ? { reloadable, backup: undefined } : undefined;

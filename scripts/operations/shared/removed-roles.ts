@@ -10,7 +10,6 @@ import { declarationRecord } from '../../access/declaration-record.js';
 import type { Docker } from '../../access/docker.js';
 import {
   changeServerRecords,
-  readServerRecords,
   type RecordKind,
   type ServerRecords,
   type WriteRecord,
@@ -25,16 +24,7 @@ const declaredRoles = {
   schema: z.object({ catalog: z.object({ roles: z.array(z.object({ name: z.string() })) }).optional() }),
 };
 
-/** The roles that a deploy of `declared` has to lock out. @throws RecordsUnansweredError */
-export async function readRemovedRoles(
-  prefix: string,
-  docker: Docker,
-  declared: Catalog | undefined,
-): Promise<string[]> {
-  return removedRolesIn(await readServerRecords(prefix, docker), declared);
-}
-
-/** As readRemovedRoles(). Pure. */
+/** The roles that a deploy of `declared` has to lock out. Pure. */
 export function removedRolesIn(records: ServerRecords, declared: Catalog | undefined): string[] {
   const deployed = records.get(declaredRoles)?.catalog?.roles.map(({ name }) => name) ?? [];
   return removedRoles([...deployed, ...(records.get(removedRecord) ?? [])], declared);

@@ -1,7 +1,8 @@
 /** Finishes or undoes an upgrade that was interrupted. It needs no PostgreSQL and no running container. */
 import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
-import { mayBeUpgraded, readDataVersions, type DataVersion } from '../../access/data-versions.js';
+import { mayBeUpgraded, dataVersionsIn, type DataVersion } from '../../access/data-versions.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
+import { observe } from '../../access/observation.js';
 import { changeVolume, noImage, serverVolumes, type ServerVolume } from '../../access/server-volumes.js';
 import { decideUpgrade } from '../../access/image/snippets.js';
 import { UserError } from '../../lib/errors.js';
@@ -22,7 +23,7 @@ export async function settleUpgrade(prefix: string, objects: ClusterObjects, { d
     await Promise.all(chosen.map(async (volume) => tell(volume, command, docker)));
   };
   for (let round = 0; round < rounds; round += 1) {
-    const decision = decide(await readDataVersions(prefix, objects, docker));
+    const decision = decide(dataVersionsIn(await observe(prefix, docker, { parts: ['dataVersion'], objects })));
     switch (decision.kind) {
       case 'nothing':
         return;
