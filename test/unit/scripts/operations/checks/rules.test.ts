@@ -1,6 +1,8 @@
 /** The table of a deploy's rules, as the hooks, the full review and the review from the state walk it. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { programVersion } from '../../../../../base/version.mjs';
 import { hookClusterVariable } from '../../../../../cluster/hook-input.js';
+import { Engine } from '../../../../../scripts/access/engine.js';
 import { writeIdentity } from '../../../../../scripts/access/identity.js';
 import { siteRecord } from '../../../../../scripts/access/site.js';
 import { versionFile } from '../../../../../scripts/access/image/paths.js';
@@ -9,7 +11,9 @@ import { reviewsOf, type ReviewOptions } from '../../../../../scripts/operations
 import { checkAndPrepareDeploy } from '../../../../../scripts/operations/checks/prepare-deploy.js';
 import { rules } from '../../../../../scripts/operations/checks/rules.js';
 import type { Rule } from '../../../../../scripts/operations/checks/walk-rules.js';
+import { holdMachinesForRun } from '../../../../../scripts/operations/machines/lock.js';
 import { currentArchive } from '../../../../../scripts/state/archives.js';
+import { changeRecord } from '../../../../../scripts/state/deploy-record.js';
 import type { Context, FakeSite } from '../../fake-site.js';
 import { backup, FakeWorld } from '../../fake-world.js';
 import { deployed, planOf } from '../../plan/worlds.js';
@@ -32,6 +36,11 @@ async function edited(world: FakeWorld, site = world.addCluster('pgraft'), chang
       world.command(site, async ({ docker }) => checkAndPrepareDeploy(site.cluster, { docker, report: world.report })),
     review: async (options?: ReviewOptions) =>
       (await world.command(site, async () => reviewsOf(planFor(site), options))).reviews[0],
+    /** As `deploy`, which gives the hooks what its review has found. */
+    async reviewForDeploy() {
+      const { hookVariables } = await world.command(site, async () => reviewsOf(planFor(site)));
+      for (const [name, value] of Object.entries(hookVariables)) vi.stubEnv(name, value);
+    },
   };
 }
 
@@ -129,6 +138,60 @@ describe('the rules as they are', () => {
     world.storeProblem = 'the bucket is gone';
     expect((await review())?.cares).toContain('The deploy refuses: the bucket is gone.');
     await expect(hooks()).rejects.toThrow(/^the bucket is gone$/);
+  });
+});
+
+describe('a deploy of work_mem', () => {
+  async function sameVersion(world: FakeWorld) {
+    const site = world.addCluster('pgraft');
+    const deploy = await edited(world, site);
+    for (const { files } of site.servers) files.set(versionFile, programVersion());
+    changeRecord('pgraft', { version: programVersion() });
+    return { site, ...deploy };
+  }
+
+  it('observes each server once for the review, and once for the hooks', async () => {
+    const world = new FakeWorld();
+    const { site, reviewForDeploy, hooks } = await sameVersion(world);
+    // The commands of both: the secrets for world.command(), the observation, and the facts of PostgreSQL. The review
+    // also borrows the secrets, and reads the records for the objects that its plan lacks. Its container is the trial.
+    expect(await world.count(site, reviewForDeploy)).toEqual({ commands: 5, logins: 1, containers: 1, queries: 39 });
+    // the hooks also try a client's login, and look for data because they find no marker
+    expect(await world.count(site, hooks)).toEqual({ commands: 5, logins: 1, containers: 0, queries: 27 });
+  });
+
+  it('has the hooks try the settings if no review has', async () => {
+    const world = new FakeWorld();
+    const { site, hooks } = await sameVersion(world);
+    expect((await world.count(site, hooks)).containers).toBe(1);
+  });
+
+  it('has the hooks try other settings than those of the review', async () => {
+    const world = new FakeWorld();
+    const { site, reviewForDeploy, hooks } = await sameVersion(world);
+    await reviewForDeploy();
+    site.redeclare({ postgresSettings: { work_mem: '10MB' } });
+    expect((await world.count(site, hooks)).containers).toBe(1);
+  });
+
+  it('has the hooks refuse settings that have failed in the review', async () => {
+    const world = new FakeWorld();
+    const { reviewForDeploy, hooks } = await sameVersion(world);
+    const refusal = { ok: false, stdout: '', problem: 'pgraft-node: PostgreSQL does not start with work_mem' };
+    const trials = vi.spyOn(Engine.prototype, 'runContainer').mockResolvedValue(refusal);
+    onTestFinished(() => void trials.mockRestore());
+    await reviewForDeploy();
+    await expect(hooks()).rejects.toThrow('PostgreSQL does not start with work_mem');
+  });
+
+  it('judges the servers as they are once the hook has taken the lock', async () => {
+    const world = new FakeWorld();
+    const { site, hooks } = await sameVersion(world);
+    vi.mocked(holdMachinesForRun).mockImplementationOnce(async () => {
+      site.store(siteRecord, { demotion: { id: 'move', target: 'west', voters: [1, 2, 3] } });
+      return Promise.resolve(true);
+    });
+    await expect(hooks()).rejects.toThrow('cluster pgraft is demoted in favour of cluster west');
   });
 });
 
