@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProject } from '../support/cluster-project.js';
 import { stackTrace, type Ended } from '../support/shell.js';
+import { throughDocker } from '../support/through-docker.js';
 
 describe('bad input is refused before anything is created:', () => {
   let project: ClusterProject;
@@ -155,7 +156,7 @@ describe('bad input is refused before anything is created:', () => {
   ])('npm start with too little %s', async (_, field, value, parts) => {
     const PATH = `${pathWithDockerInfo(field, value)}:${process.env['PATH'] ?? ''}`;
     try {
-      expectRefusal(await project.start({ PATH }), parts);
+      expectRefusal(await project.start({ PATH, ...(await throughDocker()) }), parts);
     } finally {
       rmSync(PATH.slice(0, PATH.indexOf(':')), { recursive: true });
     }
