@@ -1,5 +1,5 @@
 /** Reads text files. They must be in UTF-8, and may have a byte order mark or Windows line endings. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { TextDecoder } from 'node:util';
 
 /** @typedef {(cause: string) => Error} Refusal makes the error for a file that is not in UTF-8 */
@@ -18,6 +18,15 @@ export function readTextFile(path, refusal = notUtf8(path)) {
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
     throw error;
   }
+}
+
+/**
+ * For a file that is made from other data. It is not decoded, so that a damaged one is made again and stops nothing.
+ *
+ * @param {string} path @param {string} text
+ */
+export function hasText(path, text) {
+  return existsSync(path) && readFileSync(path).equals(Buffer.from(text));
 }
 
 /**

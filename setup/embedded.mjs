@@ -7,7 +7,7 @@ import { embeddedProvider } from '../base/docker-provider.mjs';
 import { missingMirror } from './plugins.mjs';
 import { SetupError } from '../base/setup-error.mjs';
 import { run, which } from '../base/subprocess.mjs';
-import { readTextFile } from '../base/text-file.mjs';
+import { hasText } from '../base/text-file.mjs';
 
 /**
  * @param {(line: string) => void} note
@@ -37,7 +37,7 @@ export function isEmbeddedCurrent() {
 
 /** @param {string} hash @param {{ program: string, stamp: string }} place */
 function isBuiltFrom(hash, { program, stamp }) {
-  return existsSync(program) && readTextFile(stamp) === hash;
+  return existsSync(program) && hasText(stamp, hash);
 }
 
 /**

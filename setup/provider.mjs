@@ -2,7 +2,7 @@
  * Chooses the Docker provider and installs it (decision 0003): the real one from Terraform's registry, or else from
  * conda-forge, and the embedded one as the last resort.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { originVariable } from '../base/docker-provider.mjs';
 import { deployedProviders } from '../base/state-provider.mjs';
@@ -14,7 +14,7 @@ import { readEnvFile, updateEnvFile } from '../base/env-file.mjs';
 import { registryReachable } from './registry.mjs';
 import { SetupError } from '../base/setup-error.mjs';
 import { terraformBinary } from './terraform.mjs';
-import { readTextFile } from '../base/text-file.mjs';
+import { hasText } from '../base/text-file.mjs';
 
 const choices = ['registry', 'embedded'];
 
@@ -154,7 +154,7 @@ function contextChoice(root) {
 export function forgetOtherBuilds(root, build) {
   const state = join(root, '.pgraft');
   const used = join(state, 'provider.build');
-  if ((readTextFile(used) ?? '') === build) return;
+  if (existsSync(used) ? hasText(used, build) : build === '') return;
   makeDirectory(state);
   forgetChecksums(join(root, 'cdktf.out'));
   for (const prefix of readdirSync(state)) forgetChecksums(join(state, prefix, 'cdktf.out'));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { replaceFile } from '../../base/durable.mjs';
 import { which } from '../../base/subprocess.mjs';
-import { readTextFile } from '../../base/text-file.mjs';
+import { hasText } from '../../base/text-file.mjs';
 
 const stackFile = 'cdk.tf.json';
 const stack = z.object({
@@ -17,7 +17,7 @@ const stack = z.object({
 /** Whether nothing that init reads or writes has changed since noteInitialized(). */
 export function isInitialized(directory: string, terraform: string): boolean {
   const print = fingerprint(directory, terraform);
-  return print !== undefined && readTextFile(stampIn(directory)) === print;
+  return print !== undefined && hasText(stampIn(directory), print);
 }
 
 /** Call after init has succeeded. */

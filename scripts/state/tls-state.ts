@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import * as z from 'zod';
-import { readTextFile } from '../../base/text-file.mjs';
+import { hasText, readTextFile } from '../../base/text-file.mjs';
 import { authorityFile } from '../../cluster/tls.js';
 import { certificatesIn, firstIn, namesMissing, pemOf, someNameOf } from '../../cluster/certificates.js';
 import { orUndefined, UserError } from '../lib/errors.js';
@@ -109,7 +109,7 @@ export function writeAuthority(prefix: string, state: TlsState): void {
 }
 
 function writeChanged(path: string, text: string): void {
-  if (readTextFile(path) !== text) writePrivateFile(path, text);
+  if (!hasText(path, text)) writePrivateFile(path, text);
 }
 
 /** @param directory the cluster's */

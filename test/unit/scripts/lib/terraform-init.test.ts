@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -49,6 +49,13 @@ describe('terraform init', () => {
 
   it.each(['.terraform', '.terraform.lock.hcl', 'mirror'])('is needed without %s', (name) => {
     rmSync(join(directory, name), { recursive: true });
+    expect(isNeeded()).toBe(true);
+  });
+
+  it('is needed when a power loss has filled its note with zeros', () => {
+    const notes = readdirSync(join(directory, '.terraform')).filter((name) => name.includes('pgraft'));
+    expect(notes).toHaveLength(1);
+    for (const name of notes) write(join('.terraform', name), '\0'.repeat(64));
     expect(isNeeded()).toBe(true);
   });
 
