@@ -15,6 +15,8 @@ import type { Sessions } from './sessions.js';
 
 /** Milliseconds. A fact that misses its deadline is unknown, and the step that needs it asks again. */
 const deadlines = { observation: 15_000, port: 5_000 };
+/** Seconds. Without the verifiers, the secrets take another request, so a busy PostgreSQL is waited for. */
+const verifiersWait = 2;
 
 /**
  * @param before its listing and its other facts are kept. @default - the engines are asked, and other facts are unknown
@@ -29,7 +31,7 @@ export async function look(
   const objects = before?.objects ?? (await answeringObjects(prefix, docker));
   const parts = allParts.filter((part) => facts.includes(part));
   const [observation, ofSql, holders, certificates] = await Promise.all([
-    observe(prefix, docker, { parts, objects, image: server.image, deadline: deadlines.observation }),
+    observe(prefix, docker, { parts, objects, image: server.image, deadline: deadlines.observation, verifiersWait }),
     facts.includes('view') ? askSql(prefix, objects, sessions, facts.includes('architecture')) : {},
     facts.includes('holders') ? askHolders(prefix, docker) : {},
     facts.includes('certificates') ? askCertificates(objects, docker) : {},

@@ -1,6 +1,6 @@
 /** An emptied server has none of the reloadable settings, such as `archive_timeout`, and may be the next primary. */
+import { askParts } from '../../access/observation.js';
 import { offerSettings } from '../shared/node-commands.js';
-import { readSentSettings } from '../settings/sent-settings.js';
 import type { Tools } from '../shared/tools.js';
 
 /** Gives `others` those of server `source`. A failure is only reported: the status names settings that differ. */
@@ -9,7 +9,8 @@ export async function shareSettings(
   others: readonly { readonly container: string }[],
   { docker, report }: Tools,
 ): Promise<void> {
-  const { reloadable } = (await readSentSettings(source, docker)) ?? {};
-  if (reloadable === undefined) return;
+  const { settings } = await askParts(docker, source, ['settings'], { deadline: 10_000 });
+  if (!settings.ok) return;
+  const reloadable = settings.stdout.trimEnd();
   await Promise.all(others.map(async ({ container }) => offerSettings(container, { docker, reloadable, report })));
 }
