@@ -55,7 +55,10 @@ export async function withPlanFile<T>(work: (file: string) => Promise<T>): Promi
 export async function initialize(planning: Planning): Promise<void> {
   const { terraform, stack } = planning;
   const init = async () => run(planning, ['init', ...flagsOf(planning)]);
-  if (stack.standalone === undefined) return void (await init());
+  if (stack.standalone === undefined) {
+    await init();
+    return;
+  }
   if (isInitialized(stack.directory, terraform)) return;
   await init().catch(async (error: unknown) => {
     if (!isRefusal(error)) throw error;
