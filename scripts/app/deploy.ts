@@ -23,10 +23,11 @@ export interface Deployment<Approved, Result> {
 export async function deploy<Approved, Result>(app: Deployment<Approved, Result>): Promise<Result> {
   const stack = await app.prepare();
   await initialize(stack);
-  return withPlanFile(async (file) => {
+  const applied = await withPlanFile(async (file) => {
     const plan = await planAndResume(stack, file, 'deploy');
     const approved = await app.approve(plan);
     await app.apply(approved);
-    return app.finish(approved);
+    return approved;
   });
+  return app.finish(applied);
 }

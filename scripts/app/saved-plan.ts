@@ -38,6 +38,9 @@ export interface SavedPlan extends Planning {
   readonly isEmpty: boolean;
 }
 
+/** Milliseconds for each command. The built-in app has no other resources, which could be slow. */
+const standaloneLimit = 300_000;
+
 /** Not `-detailed-exitcode`: the wrapper of GitHub's setup-terraform turns the status for "changes" into that for "none". */
 const noChanges = /^No changes\. Your infrastructure matches the configuration\.$/m;
 
@@ -91,5 +94,6 @@ function flagsOf({ writes }: Planning): string[] {
 }
 
 async function run({ terraform, stack, env, writes }: Planning, args: readonly string[]): Promise<string> {
-  return runTerraform(args, { terraform, stack, env, stopsGracefully: writes });
+  const limited = stack.standalone === undefined ? {} : { limit: standaloneLimit };
+  return runTerraform(args, { terraform, stack, env, stopsGracefully: writes, ...limited });
 }

@@ -92,6 +92,12 @@ export function isFirstDeployUnfinished(prefix: string, root = projectDirectory)
   return readRecord(recordPath(root, prefix)).firstDeploy?.finished === false;
 }
 
+/** Whether the next deploy is a new attempt at the first one. Guard then runs again, and removes what a killed one has left. */
+export function isNewAttempt(prefix: string): boolean {
+  const { firstDeploy } = readRecord(recordPath(projectDirectory, prefix));
+  return firstDeploy?.finished === false && firstDeploy.joins !== true;
+}
+
 /** Remember settings that were given to a command. loadSettings() applies them until the cluster is destroyed. */
 export function rememberSettings(prefix: string, settings: Partial<ClusterSettings>): void {
   const path = rememberedSettingsPath(projectDirectory, prefix);

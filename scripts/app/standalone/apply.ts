@@ -13,23 +13,20 @@ import { readPlan } from '../../plan/terraform-plan.js';
 import { changeRecord } from '../../state/deploy-record.js';
 import { stateRevision } from '../../state/terraform-state.js';
 import type { SavedPlan } from '../saved-plan.js';
-import { openTerraformLog, type TerraformLog } from './terraform-log.js';
+import type { TerraformLog } from './terraform-log.js';
 
 /**
  * The caller holds the locks.
  *
- * @param output gets each line that Terraform has printed
  * @param last the servers' record of this folder's last deploy
  * @throws UserError when Terraform fails; InterruptedError
  */
 export async function applyStandalone(
   plan: SavedPlan,
   cluster: HookCluster,
-  { output, last }: { readonly output: (line: string) => void; readonly last: LastDeploy | undefined },
+  { log, last }: { readonly log: TerraformLog; readonly last: LastDeploy | undefined },
 ): Promise<void> {
   const { prefix } = cluster;
-  const log = openTerraformLog(prefix, output);
-  log.add([...plan.text.split('\n'), '']);
   if (!plan.isEmpty && readPlan(await plan.json()).loss !== undefined) throw new UserError(lossText(cluster));
   const applies = await isWorthApplying(plan, prefix);
   if (applies || !hasRemembered(prefix, last)) await markDeploy(prefix, openDocker());

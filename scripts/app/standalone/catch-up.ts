@@ -3,6 +3,7 @@ import { commandName, projectNoun } from '../../../base/commands.mjs';
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
+import { statePath } from '../../../cluster/state-path.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
@@ -10,7 +11,8 @@ import { systemClock } from '../../lib/clock.js';
 import { isRefusal, unlessRefusal, UserError } from '../../lib/errors.js';
 import { findUnmanaged } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { expectOwnStates } from '../../state/terraform-state.js';
+import { changeRecord } from '../../state/deploy-record.js';
+import { deployedObjects, expectOwnStates } from '../../state/terraform-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { withLocks, type Admitted } from '../../operations/entry/enter.js';
 import { takeRemembered } from '../../operations/adoption/remembered-settings.js';
@@ -45,6 +47,7 @@ export async function catchUpForDeploy(
 ): Promise<CaughtUp> {
   const { prefix } = given;
   const standing = await compare(prefix, tools, seen);
+  await forgetUnsavedJoin(prefix);
   const settings = withRemembered(given, standing, tools);
   const { kind, isNewHere, last } = standing;
   if (kind !== 'behind') return { settings, lags: await isLagging(prefix, standing, tools), isNewHere, last };
@@ -106,6 +109,15 @@ export async function catchUpForPlan(given: ClusterSettings, tools: Tools): Prom
   const locked = async () => (await catchUpForDeploy(settings, tools)).settings;
   const rebuilt = async () => withLocks({ prefix, what, docker: tools.docker }, () => locked);
   return { settings: await orWarning(settings, tools, rebuilt), lags: false };
+}
+
+/** OpenTofu saves even a local state only every 20 s. One that has no container yet is for Guard to clean up after. */
+async function forgetUnsavedJoin(prefix: string): Promise<void> {
+  const { firstDeploy } = readRecord(recordPath(projectDirectory, prefix));
+  if (firstDeploy?.joins !== true) return;
+  const deployed = await deployedObjects(statePath(projectDirectory, prefix));
+  if (!deployed.some(({ type }) => type === 'docker_container'))
+    changeRecord(prefix, { firstDeploy: { ...firstDeploy, joins: undefined } });
 }
 
 /** Until a first deploy has reached Join, each attempt runs Guard, which removes what a killed one has left. */

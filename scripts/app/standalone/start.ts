@@ -1,4 +1,5 @@
 /** Brings a standalone cluster from any state to a healthy one, for start, deploy, restore and pgraft_cluster --init. */
+import { isDeepStrictEqual } from 'node:util';
 import { commandName } from '../../../base/commands.mjs';
 import { catalogOf } from '../../../cluster/catalog.js';
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
@@ -6,11 +7,13 @@ import { hookCluster } from '../../../cluster/container-definition.js';
 import { fileProblems } from '../../../cluster/declared-packages.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
+import { machinesOf } from '../../../cluster/hosts.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { doubtsOf } from '../../../cluster/settings/doubts.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { clusterTopology } from '../../../cluster/topology.js';
-import { containersOf, openDocker } from '../../access/docker.js';
+import { containersOf, openDocker, type ClusterObjects } from '../../access/docker.js';
+import { whyUnreachable } from '../../access/engines.js';
 import { refreshSecrets } from '../../access/recover-secrets.js';
 import type { ClusterView } from '../../access/view.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
@@ -30,12 +33,13 @@ import { reconcileAll } from '../../operations/reconcile/reconcile.js';
 import type { Review } from '../../plan/review.js';
 import { findShortages } from '../../preflight/capacity.js';
 import { findObstacles, findUnmanaged } from '../../preflight/guards.js';
-import { isDeployUnfinished, isFirstDeployUnfinished } from '../../state/deploy-record.js';
+import { isDeployUnfinished, isNewAttempt } from '../../state/deploy-record.js';
 import { deploy } from '../deploy.js';
 import type { SavedPlan } from '../saved-plan.js';
 import { applyStandalone } from './apply.js';
 import { synthesizeStandalone } from './built-in-app.js';
 import { catchUpForDeploy, type CaughtUp } from './catch-up.js';
+import { openTerraformLog } from './terraform-log.js';
 
 /** A change that is planned, and not applied yet. */
 export interface PlannedChange extends Pick<CaughtUp, 'settings' | 'isNewHere'> {
@@ -73,7 +77,7 @@ export async function startCluster(given: ClusterSettings, options: StartOptions
   return prepareAndEnter('start', { prefix, what: commandName('start') }, async (seen) => {
     const caughtUp = await catchUpForDeploy(given, { docker: openDocker(), report }, { startsServers: true, seen });
     const checkRoom = once(async () => {
-      await preflight(caughtUp.settings, report);
+      await preflight(caughtUp, report);
       options.beforeDeploy?.();
     });
     // before the checkout's lock, so that a first start which is refused leaves no directory
@@ -90,13 +94,16 @@ async function deployStandalone(
 ): Promise<ClusterView> {
   const { prefix, dockerProvider } = settings;
   const [cluster, docker] = [clusterOf(settings), openDocker()];
+  const log = openTerraformLog(prefix, output);
   let pending: PendingReview | undefined;
   const pendingReview = () => (pending ??= beginReview(settings));
   const wakeServers = async () => {
     const objects = await docker.objects(prefix);
     // a port that is taken would fail their start in Docker's words
-    if (!lags && containersOf(objects).some(({ status }) => status !== 'running')) await checkRoom();
-    await startStopped(objects, docker, report);
+    if (hasStopped(objects)) await checkRoom();
+    // nothing proves yet that these are this cluster's, and not what a machine that was given up has kept
+    const unproven = lags ? await findUnmanaged(prefix, docker) : [];
+    await startStopped(objects, docker, report, unproven);
     await rebuildDeployedImage(cluster, { docker, report });
   };
   const askServers = async () => {
@@ -106,23 +113,26 @@ async function deployStandalone(
   };
   // these run while Terraform plans, and must not outlast the locks
   let checks: Promise<unknown> = Promise.resolve();
+  let isPlanned = false;
   return deploy({
     async prepare() {
       const [stack] = await allEnded([synthesizeStandalone(settings, { writes: true }), wakeServers()]);
-      // what a killed deploy has left is an obstacle until the state has it
-      checks = allEnded([lags ? Promise.resolve() : checkRoom(), askServers()]);
+      checks = allEnded([checkRoom(), askServers()]);
       checks.catch(() => undefined);
       return { ...stack, replace: joinOfRestore(prefix), isWhole: !lags, note: report.note.bind(report) };
     },
     async approve(plan) {
+      isPlanned = true;
       await checks;
-      await checkRoom();
+      log.add([...plan.text.split('\n'), '']);
+      // what the repair could not add to the state is an obstacle now
+      if (lags) await preflight({ settings, lags: false }, report);
       const review = async () => pendingReview().review({ json: await plan.json(), isBlind: plan.isBlind });
       await confirm?.({ settings, isNewHere, plan, review });
       return plan;
     },
     apply: async (plan) =>
-      applyStandalone({ ...plan, env: { ...plan.env, ...pending?.hookVariables() } }, cluster, { output, last }),
+      applyStandalone({ ...plan, env: { ...plan.env, ...pending?.hookVariables() } }, cluster, { log, last }),
     async finish({ isEmpty }) {
       // a restored cluster has a new archive, which must work
       const hasDeployed = !isEmpty && isRestored !== true;
@@ -134,8 +144,15 @@ async function deployStandalone(
   }).catch(async (error: unknown) => {
     // the refusal of a check says more than Terraform's error for the same cause
     await (isRefusal(error) ? checks : checks.catch(() => undefined));
-    throw error;
+    if (isPlanned || !isRefusal(error)) throw error;
+    log.add([error.message]);
+    const silence = await whyUnreachable(docker);
+    throw silence === undefined ? error : new UserError(silence);
   });
+}
+
+function hasStopped(objects: ClusterObjects): boolean {
+  return containersOf(objects).some(({ status }) => status !== 'running');
 }
 
 /** Like Promise.all(), but it leaves nothing running when it throws. */
@@ -156,8 +173,7 @@ function clusterOf(settings: ClusterSettings): HookCluster {
 async function checkHosts(settings: ClusterSettings, { report, isReviewed = false }: StartOptions): Promise<void> {
   const { prefix, hosts } = settings;
   if (hosts === undefined) return;
-  // the review checks them, but a new cluster's preflight comes before it
-  if (isReviewed && seemsStandalone(prefix)) return expectAnswering(prefix, openDocker());
+  if (isReviewed && (await mayCheckLater(settings))) return;
   const remarks = await report.step('the machines answer, and reach each other', async () => {
     await expectAnswering(prefix, openDocker());
     return expectFitMachines(clusterOf(settings), openDocker());
@@ -165,21 +181,31 @@ async function checkHosts(settings: ClusterSettings, { report, isReviewed = fals
   for (const remark of remarks) report.note(`warning: ${remark}`);
 }
 
+/** The review checks the machines too. That is early enough if no machine is new, and nothing has to be started before it. */
+async function mayCheckLater(settings: ClusterSettings): Promise<boolean> {
+  const { prefix } = settings;
+  const deployed = machinesOf(readRecord(recordPath(projectDirectory, prefix)));
+  if (!seemsStandalone(prefix) || !isDeepStrictEqual(deployed, machinesOf(settings))) return false;
+  const docker = openDocker();
+  await expectAnswering(prefix, docker);
+  return !hasStopped(await docker.objects(prefix));
+}
+
 /** Creates nothing, not even the directory of the lock. */
-async function preflight(settings: ClusterSettings, report: Report): Promise<void> {
+async function preflight({ settings, lags }: Pick<CaughtUp, 'settings' | 'lags'>, report: Report): Promise<void> {
   const { prefix } = settings;
   const docker = openDocker();
   const topology = clusterTopology(settings);
   const { server } = clusterOf(settings);
   await report.step('ports and names are free, memory and disk suffice', async () => {
     // after a killed first deploy the Guard hook cleans up, under Terraform's lock
-    const sweepComes = isFirstDeployUnfinished(prefix);
+    const sweepComes = isNewAttempt(prefix);
     // nothing proves that a new machine's network is this state's, so it cannot be added to the state
     if (isDeployUnfinished(prefix) && !sweepComes)
       await removeLeftovers(await findUnmanaged(prefix, docker), ['network'], docker);
     const [, ...found] = await Promise.all([
       findTerraform($),
-      findObstacles(topology, docker, { sweepComes }),
+      findObstacles(topology, docker, { sweepComes: sweepComes || lags }),
       findShortages(topology, server, docker),
     ]);
     const obstacles = [...fileProblems(server.packageFiles), ...found.flat()];

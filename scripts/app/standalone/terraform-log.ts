@@ -20,8 +20,12 @@ export interface TerraformLog {
 /** @param output gets each line too */
 export function openTerraformLog(prefix: string, output: (line: string) => void): TerraformLog {
   const path = join(stateDirectory(prefix), 'cdktf.log');
-  const [secrets, logLine] = [knownSecrets(prefix), logRedactor()];
-  const transcript = openTranscript(resolve(projectDirectory, path), (line) => logLine(line, secrets));
+  const logLine = logRedactor();
+  // read at the first line, by when a deploy has got them from the servers
+  let secrets: readonly string[] | undefined;
+  const transcript = openTranscript(resolve(projectDirectory, path), (line) =>
+    logLine(line, (secrets ??= knownSecrets(prefix))),
+  );
   const add = (lines: readonly string[]) => {
     for (const line of lines) {
       transcript.add(line);

@@ -4,7 +4,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
 import { companionTag, patchSettingsOf } from '../../../cluster/image-tag.js';
 import { exportersOf } from '../../../cluster/topology.js';
-import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
+import { isNewAttempt } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { findObstacles } from '../../preflight/guards.js';
 import { programDirectory } from '../../lib/paths.js';
@@ -118,7 +118,7 @@ async function checkWithDocker(cluster: HookCluster, checked: Checked): Promise<
   if (ruled.marked?.kind === 'refused') return checksOf([{ marked: ruled.marked }]);
   const guards = (plan.resources.get(hookAddress('guard'))?.action ?? 'none') !== 'none';
   // in a user's stack only the guard minds objects that the state lacks
-  const sweepComes = isFirstDeployUnfinished(cluster.prefix) || !(refusesUnmanaged || guards);
+  const sweepComes = isNewAttempt(cluster.prefix) || !(refusesUnmanaged || guards);
   const obstacles =
     guards || createsContainers(plan) ? await findObstacles(cluster, docker, { sweepComes, deleted }) : [];
   const checksPoolers = plan.resources.get(hookAddress('pooler-resume'))?.action === 'replace';

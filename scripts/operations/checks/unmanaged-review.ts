@@ -1,11 +1,11 @@
-/** What the review of a user's stack says of objects that its state lacks, and that Terraform therefore takes for gone. */
+/** What the review says of objects that the state lacks, and that Terraform therefore takes for gone. */
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
 import { openDocker } from '../../access/docker.js';
 import type { ReviewInput } from '../../plan/situation.js';
 import type { TerraformPlan } from '../../plan/terraform-plan.js';
-import { listed } from '../../preflight/guards.js';
+import { listed, unmanagedObstacles } from '../../preflight/guards.js';
 import { findUnmanagedIn, inTheWay, managedIn, unprovenText } from './unmanaged.js';
 
 type Said = Pick<ReviewInput, 'changes' | 'refusals' | 'remarks' | 'warnings' | 'marked'>;
@@ -28,9 +28,10 @@ export async function reviewUnmanaged(cluster: HookCluster, plan: TerraformPlan,
       ? { ...node, causes: [{ setting: 'the state lacks its container' }] }
       : node,
   );
+  const unknown = cluster.ownStack === true ? [unprovenText(cluster.prefix, blocking)] : unmanagedObstacles(blocking);
   const result = {
     changes: { ...changes, nodes },
-    ...(blocking.length > 0 && { refusals: [...refusals, foreign ?? unprovenText(cluster.prefix, blocking)] }),
+    ...(blocking.length > 0 && { refusals: [...refusals, ...(foreign === undefined ? unknown : [foreign])] }),
   };
   if (made.length === 0) return result;
   const remark =

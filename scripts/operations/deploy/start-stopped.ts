@@ -8,9 +8,18 @@ import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { required } from '../../lib/shell.js';
 
-/** Terraform would recreate a stopped container because it publishes no ports (provider/README.md). */
-export async function startStopped(objects: ClusterObjects, docker: Docker, report: Report): Promise<void> {
-  const containers = containersOf(objects);
+/**
+ * Terraform would recreate a stopped container because it publishes no ports (provider/README.md).
+ *
+ * @param spared containers that are left as they are
+ */
+export async function startStopped(
+  objects: ClusterObjects,
+  docker: Docker,
+  report: Report,
+  spared: readonly { readonly name: string }[] = [],
+): Promise<void> {
+  const containers = containersOf(objects).filter(({ container }) => !spared.some(({ name }) => name === container));
   const paused = containers.filter(({ status }) => status === 'paused').map(({ container }) => container);
   if (paused.length > 0) {
     const commands = await onTheirEngines(docker, paused, String, async (engine, own) =>
