@@ -108,6 +108,11 @@ export function writeAuthority(prefix: string, state: TlsState): void {
   writeChanged(authorityPath(prefix), trustedBy(state));
 }
 
+/** Whether writeAuthority() would write nothing. */
+export function hasAuthority(prefix: string, state: TlsState): boolean {
+  return hasText(authorityPath(prefix), trustedBy(state));
+}
+
 function writeChanged(path: string, text: string): void {
   if (!hasText(path, text)) writePrivateFile(path, text);
 }

@@ -27,7 +27,8 @@ export const form: Work = {
   isDue: (run) => !hasFormed(run) || lackingSettings(run.cluster, run.seen).length > 0,
   async apply(run) {
     if (hasFormed(run)) {
-      await run.withLive(async (live) => reloadFormed(run.cluster, live, run.seen.objects, run.report));
+      // the login follows the reload, and so shows that the new settings allow one
+      await run.withNewLive(async (live) => reloadFormed(run.cluster, live, run.seen.objects, run.report));
       return ['settings', 'settingsCheck', 'view'];
     }
     await formOrVerify(run);

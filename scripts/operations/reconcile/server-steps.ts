@@ -8,6 +8,7 @@ import { hasTimedPause, primaryOf } from '../../access/view.js';
 import { systemClock } from '../../lib/clock.js';
 import { isRefusal } from '../../lib/errors.js';
 import { copyPauseRecord, mayHaveUntimedPause } from '../../migrations/untimed-pause.js';
+import { readSecrets, secretsPath } from '../../state/secrets.js';
 import { readTls } from '../../state/tls-state.js';
 import { updateExtensions } from '../extensions/update-extensions.js';
 import { endPause } from '../leader/pause.js';
@@ -156,7 +157,8 @@ export const protection: Work = {
 export const passwords: Work = {
   isDue({ seen }) {
     const chosen = secretsIn(seen);
-    return chosen === undefined || !arePasswordsSpread(chosen);
+    if (chosen === undefined || !arePasswordsSpread(chosen)) return true;
+    return JSON.stringify(chosen.secrets) !== JSON.stringify(readSecrets(secretsPath(seen.prefix)));
   },
   async apply({ cluster, docker, report }) {
     await spreadPasswords(cluster.prefix, { docker, report });

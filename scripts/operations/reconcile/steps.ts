@@ -60,13 +60,15 @@ export const steps: readonly Step[] = [
   { name: 'backups', hooks: ['join'], beforeDeploy: true, modes: withPrimary, ...backups },
   // Version has it too, for a value that a release has left in the code
   { name: 'begin empty', hooks: ['join', 'version'], modes: withPrimary, ...beginEmpty },
+  // before the waits, which fail if a server cannot recover
+  { name: 'pause', hooks: [], beforeDeploy: true, modes: withPrimary, ...pause },
   { name: 'tls', hooks: ['join'], modes: withPrimary, ...tls },
   // `site` and `tls` may have changed the CA. A deploy has its own hooks for the credentials volumes
   { name: 'authority', hooks: [], modes: withReader, ...authority },
   // in a deploy, Check and the bootstrap have waited
   { name: 'servers', hooks: [], modes: withPrimary, ...servers },
-  // only a primary can end a pause
-  { name: 'pause', hooks: ['join'], beforeDeploy: true, modes: withPrimary, ...pause },
+  // only a primary can end it, and there may have been none before
+  { name: 'pause again', hooks: ['join'], modes: withPrimary, ...pause },
   // before a role is made. Version has it too, because no other hook runs when the last rule is deleted
   { name: 'access', hooks: ['join', 'catalog', 'version'], modes: anySite, ...access },
   // after the backups, because it may take hours

@@ -14,6 +14,7 @@ import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { readSecrets, secretsPath } from '../../state/secrets.js';
 import {
+  hasAuthority,
   readTls,
   serverLines,
   signerOf,
@@ -175,7 +176,7 @@ export function settledTls(
       one.stdout === serverLines(state) &&
       shown.get(one.container) === firstIn(state.certificate).fingerprint256,
   );
-  if (!isInForce) return undefined;
+  if (!isInForce || !hasAuthority(prefix, state)) return undefined;
   if (tls.certificate === undefined) return signerOf(state) !== undefined && isCurrent(state, tls) ? state : undefined;
   return keepsUsersCertificate || usersIdentity(tls, state) === state ? state : undefined;
 }

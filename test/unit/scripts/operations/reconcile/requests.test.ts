@@ -4,6 +4,8 @@ import { declarationRecord } from '../../../../../scripts/access/declaration-rec
 import { identityRecord } from '../../../../../scripts/access/identity.js';
 import { recordFile } from '../../../../../scripts/access/image/paths.js';
 import { form } from '../../../../../scripts/operations/reconcile/form.js';
+import { readSecrets, secretsPath, writeSecrets } from '../../../../../scripts/state/secrets.js';
+import { passwords } from '../../fake-site-node.js';
 import type { Context } from '../../fake-site.js';
 import { backup, FakeWorld } from '../../fake-world.js';
 
@@ -23,7 +25,7 @@ describe('a deploy of work_mem', () => {
       'without backups',
       {},
       {
-        join: { commands: 7, logins: 1, containers: 0, queries: 8 },
+        join: { commands: 7, logins: 2, containers: 0, queries: 8 },
         version: { commands: 2, logins: 1, containers: 0, queries: 4 },
         closing: { commands: 5, logins: 2, containers: 0, queries: 11 },
       },
@@ -32,7 +34,7 @@ describe('a deploy of work_mem', () => {
       'with backups',
       { backup },
       {
-        join: { commands: 8, logins: 1, containers: 0, queries: 8 },
+        join: { commands: 8, logins: 2, containers: 0, queries: 8 },
         version: { commands: 3, logins: 1, containers: 0, queries: 8 },
         closing: { commands: 6, logins: 2, containers: 0, queries: 11 },
       },
@@ -73,6 +75,20 @@ describe('a step', () => {
     server.backup = declared.replace(/^schedule=.*/m, 'schedule=never');
     await world.start(site);
     expect(server.backup).toBe(declared);
+  });
+
+  it('corrects a password in secrets.json once a primary confirms another one', async () => {
+    const { world, site } = await deployed();
+    const path = secretsPath(site.prefix);
+    const right = readSecrets(path);
+    // after the pass has refreshed the file, as if no primary had been elected by then
+    site.server(2).hasDamagedSettings = true;
+    site.server(3).isConfigured = false;
+    world.before(/db 2 settings/, () => {
+      if (right !== undefined) writeSecrets(path, { ...right, application_password: 'wrong' });
+    });
+    await world.start(site);
+    expect(readSecrets(path)?.application_password).toBe(passwords.app);
   });
 
   it('does not take a silent server for one that needs nothing', async () => {

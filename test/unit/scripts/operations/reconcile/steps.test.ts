@@ -38,8 +38,9 @@ describe('a step follows what it depends on', () => {
     ['backups', 'first backup', 'there is none without an archive'],
     ['servers', 'upgrade', 'it needs every server'],
     ['servers', 'restarts', 'a restart must not cost the majority'],
-    ['servers', 'pause', 'only a primary ends it'],
-    ['pause', 'restarts', 'a restart sets its own'],
+    ['pause', 'servers', 'a server that cannot recover must not keep failover off'],
+    ['servers', 'pause again', 'only a primary ends it'],
+    ['pause again', 'restarts', 'a restart sets its own'],
     ['servers', 'catalog', 'it needs a primary'],
     ['access', 'catalog', 'a new role must not be open to all for a moment'],
     ['backups', 'architecture', 'commits must be archived during a long rebuild'],
@@ -76,7 +77,7 @@ describe('a hook runs its own steps', () => {
   it.each([
     [
       'join',
-      'version declaration site backups begin empty tls pause access architecture upgrade passwords stored passwords restarts extensions certificates',
+      'version declaration site backups begin empty tls pause again access architecture upgrade passwords stored passwords restarts extensions certificates',
       'version declaration site access certificates',
     ],
     ['catalog', 'declaration access catalog certificates', 'declaration access certificates'],

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { dayMs, firstIn, namesMissing } from '../../../../../cluster/certificates.js';
 import { UserError } from '../../../../../scripts/lib/errors.js';
@@ -326,6 +326,11 @@ describe('servers with hosts need nothing sent', () => {
 
   it.each([ok(''), unanswered])('unless one has lost it, or does not tell', async (answer) => {
     world.override = (name) => (name === 'pgraft-replica1' ? answer : undefined);
+    expect(await settled()).toBeUndefined();
+  });
+
+  it('unless this checkout has lost the file of the CA', async () => {
+    rmSync(authorityPath('pgraft'));
     expect(await settled()).toBeUndefined();
   });
 
