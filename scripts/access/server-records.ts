@@ -10,7 +10,7 @@ import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
-import { orUndefined, UserError } from '../lib/errors.js';
+import { orUndefined, unless, UserError } from '../lib/errors.js';
 import type { Docker } from './docker.js';
 import { recordFile } from './image/paths.js';
 import { configured, marks, type Mark } from './image/volume-reading.js';
@@ -42,12 +42,7 @@ export class RecordsUnansweredError extends UserError {}
 
 /** Undefined if `work` finds no majority. For callers that have to go on without one. */
 export async function ifMajority<T>(work: Promise<T>): Promise<T | undefined> {
-  try {
-    return await work;
-  } catch (error) {
-    if (error instanceof RecordsUnansweredError) return undefined;
-    throw error;
-  }
+  return unless(RecordsUnansweredError, work);
 }
 
 export interface ServerRecords {

@@ -46,6 +46,26 @@ export function unlessRefusal(error: unknown): void {
   if (!isRefusal(error)) throw error;
 }
 
+/** For the catch() of work whose failure only leaves something unknown. An interruption must end the command. */
+export function unlessInterrupted(error: unknown): undefined {
+  if (error instanceof InterruptedError) throw error;
+  return undefined;
+}
+
+/** For a catch() that returns an error of this class as a value, and throws any other. */
+export function caught<E extends Error>(kind: new (message: string) => E): (error: unknown) => E {
+  return (error) => {
+    if (error instanceof kind) return error;
+    throw error;
+  };
+}
+
+/** Undefined if `work` fails with an error of this class. */
+export async function unless<T>(kind: new (message: string) => Error, work: Promise<T>): Promise<T | undefined> {
+  const outcome = await work.catch(caught(kind));
+  return outcome instanceof kind ? undefined : outcome;
+}
+
 /** Undefined if `read` throws, for whatever reason. */
 export function orUndefined<T>(read: () => T): T | undefined {
   try {

@@ -137,12 +137,8 @@ async function readCapacity(engine: Engine, described: unknown, needsRoom: boole
 
 /** MiB available to unprivileged users; undefined when the directory is inaccessible. */
 export async function freeSpace(directory: string): Promise<number | undefined> {
-  try {
-    const { bavail, bsize } = await statfs(directory);
-    return mebibytes(bavail * bsize);
-  } catch {
-    return undefined;
-  }
+  const room = await statfs(directory).catch(() => undefined);
+  return room && mebibytes(room.bavail * room.bsize);
 }
 
 /** One message for each shortage. */

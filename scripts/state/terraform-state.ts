@@ -12,7 +12,7 @@ import { markerAddress } from '../../cluster/marker.js';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { terraformWithin } from '../lib/operation.js';
-import { orUndefined, UserError } from '../lib/errors.js';
+import { orUndefined, unless, UserError } from '../lib/errors.js';
 import { projectDirectory, writePrivateFile } from '../lib/paths.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 
@@ -217,10 +217,7 @@ export async function otherClusters(prefix: string, root = projectDirectory): Pr
 }
 
 async function deployedCluster(root: string, prefix: string): Promise<DeployedCluster> {
-  const objects = await deployedObjects(statePath(root, prefix)).catch((error: unknown) => {
-    if (error instanceof UserError) return [];
-    throw error;
-  });
+  const objects = (await unless(UserError, deployedObjects(statePath(root, prefix)))) ?? [];
   const names = (type: string) => objects.filter((object) => object.type === type).map(({ name }) => name);
   return { prefix, servers: names('docker_container').sort(), volumes: names('docker_volume').sort() };
 }

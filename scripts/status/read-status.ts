@@ -1,7 +1,7 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
 import { addressOf } from '../../cluster/endpoints.js';
 import { UnreachableError } from '../access/docker-errors.js';
-import { UserError } from '../lib/errors.js';
+import { caught, UserError } from '../lib/errors.js';
 import { readVerification } from '../access/verification-record.js';
 import { readAccessProblems } from './access.js';
 import { readArchitecture } from './architecture.js';
@@ -51,10 +51,7 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const { engines, machines } = live.docker;
   if (machines === undefined) return readServices(live);
   const [view, { missingDisks, unasked }] = await Promise.all([
-    readServices(live).catch((error: unknown) => {
-      if (error instanceof UnreachableError) return error;
-      throw error;
-    }),
+    readServices(live).catch(caught(UnreachableError)),
     readMissingDisks(engines),
   ]);
   const causes = diskSentences(machines, missingDisks).join('\n       ');

@@ -7,6 +7,7 @@ import { readExistingCluster, withExpected, type Sources } from '../access/read.
 import { readServerRecords, RecordsUnansweredError } from '../access/server-records.js';
 import { siteIn } from '../access/site.js';
 import type { ClusterView } from '../access/view.js';
+import { caught } from '../lib/errors.js';
 import { followFactsOf, standbyOf } from './standby.js';
 
 /** The status must also read the declaration of a newer version. */
@@ -32,10 +33,7 @@ export async function withRecordsIfFollowing(docker: Docker, view: ClusterView):
  * promotion only once they end their recovery.
  */
 export async function withStandbyRecords(docker: Docker, view: ClusterView): Promise<ClusterView> {
-  const records = await readServerRecords(view.prefix, docker).catch((error: unknown) => {
-    if (error instanceof RecordsUnansweredError) return error;
-    throw error;
-  });
+  const records = await readServerRecords(view.prefix, docker).catch(caught(RecordsUnansweredError));
   if (records instanceof RecordsUnansweredError)
     return { ...view, unchecked: [{ detail: 'nodes', problem: records.message }] };
   const stage = siteIn(records).promotion?.stage;

@@ -8,7 +8,7 @@ import { UnreachableError } from '../../access/docker-errors.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import { systemClock } from '../../lib/clock.js';
-import { isRefusal, unlessRefusal, UserError } from '../../lib/errors.js';
+import { isRefusal, unless, unlessRefusal, UserError } from '../../lib/errors.js';
 import { findUnmanaged } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { changeRecord } from '../../state/deploy-record.js';
@@ -95,9 +95,7 @@ export async function catchUpForDestroy(
 /** Takes the locks only to rebuild the state. A plan is made even without Docker. */
 export async function catchUpForPlan(given: ClusterSettings, tools: Tools): Promise<Omit<CaughtUp, 'isNewHere'>> {
   const { prefix } = given;
-  const standing = await compare(prefix, tools).catch((error: unknown) => {
-    if (!(error instanceof UnreachableError)) throw error;
-  });
+  const standing = await unless(UnreachableError, compare(prefix, tools));
   if (standing === undefined) return { settings: given, lags: false };
   const settings = withRemembered(given, standing, tools);
   if (standing.kind !== 'behind') {

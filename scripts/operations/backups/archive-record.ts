@@ -24,6 +24,7 @@ import {
   RecordsUnansweredError,
   updateServerRecord,
 } from '../../access/server-records.js';
+import { caught } from '../../lib/errors.js';
 import { saveFollowedKeys } from './followed-keys.js';
 
 const record = { name: 'archives', schema: archiveList };
@@ -68,7 +69,7 @@ export async function pullArchives(
 ): Promise<Pick<Usage, 'silent'> & { readonly unanswered?: RecordsUnansweredError }> {
   const [usage, records] = await Promise.all([
     askArchives(servers),
-    readServerRecords(servers.prefix, servers.docker).catch(asUnanswered),
+    readServerRecords(servers.prefix, servers.docker).catch(caught(RecordsUnansweredError)),
   ]);
   const isRead = !(records instanceof RecordsUnansweredError);
   cache(servers.prefix, isRead ? records.get(record) : undefined, usage);
@@ -118,7 +119,7 @@ export async function changeArchives<T>(
   const unanswered = await updateServerRecord(prefix, docker, record, async (recorded) => {
     changed = await apply(recorded);
     return [...readArchives(prefix)];
-  }).catch(asUnanswered);
+  }).catch(caught(RecordsUnansweredError));
   if (unanswered instanceof RecordsUnansweredError) {
     if (onUnanswered === undefined) throw unanswered;
     onUnanswered(unanswered);
@@ -142,11 +143,6 @@ export async function closeRecordedArchives(servers: Servers): Promise<void> {
   await changeArchives(servers, () => {
     closeArchives(servers.prefix);
   });
-}
-
-function asUnanswered(error: unknown): RecordsUnansweredError {
-  if (error instanceof RecordsUnansweredError) return error;
-  throw error;
 }
 
 function cache(prefix: string, recorded: readonly Archive[] | undefined, usage: Usage): void {

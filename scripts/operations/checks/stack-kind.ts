@@ -4,7 +4,7 @@ import { statePath } from '../../../cluster/state-path.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { answeringObjects, openDocker, type Docker } from '../../access/docker.js';
 import { readServerRecords, RecordsUnansweredError } from '../../access/server-records.js';
-import { UserError } from '../../lib/errors.js';
+import { unless, UserError } from '../../lib/errors.js';
 import { findUnmanaged, removalCommands } from '../../preflight/guards.js';
 import { seemsInOwnStack, stackDeploy } from '../../lib/own-stack.js';
 import { projectDirectory } from '../../lib/paths.js';
@@ -34,20 +34,14 @@ export async function isInOwnStack(prefix: string, docker: Docker = openDocker()
 /** Whether this engine has a standalone cluster, as `restore --as` makes one beside a user's app. */
 export async function hasStandaloneServers(prefix: string): Promise<boolean> {
   const docker = openDocker();
-  const objects = await answeringObjects(prefix, docker).catch((error: unknown) => {
-    if (!(error instanceof UnreachableError)) throw error;
-  });
+  const objects = await unless(UnreachableError, answeringObjects(prefix, docker));
   return objects !== undefined && objects.containers.length > 0 && !(await isInOwnStack(prefix, docker));
 }
 
 /** A damaged one counts: the standalone commands say how to fix it. */
 async function hasStandaloneState(prefix: string): Promise<boolean> {
-  try {
-    return (await deployedIds(statePath(projectDirectory, prefix))).size > 0;
-  } catch (error) {
-    if (error instanceof UserError) return true;
-    throw error;
-  }
+  const ids = await unless(UserError, deployedIds(statePath(projectDirectory, prefix)));
+  return ids === undefined || ids.size > 0;
 }
 
 /** @throws UserError for a cluster of a user's stack, with what to do in place of `command` */

@@ -4,7 +4,7 @@ import { imageTag } from '../../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
 import type { Docker } from '../../access/docker.js';
-import { isRefusal } from '../../lib/errors.js';
+import { unlessRefusal } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import { findUnmanaged } from '../../preflight/guards.js';
 import { beginFirstDeploy } from '../../state/deploy-record.js';
@@ -21,12 +21,8 @@ import { startedAndUnformed } from '../members/unformed.js';
  */
 export async function adoptFirstDeploy(settings: ClusterSettings, what: string, docker: Docker): Promise<boolean> {
   const { prefix } = settings;
-  const isDue = async () =>
-    isUnformed(settings, docker).catch((error: unknown) => {
-      // the adoption of a formed cluster has the words for it
-      if (isRefusal(error)) return false;
-      throw error;
-    });
+  // the adoption of a formed cluster has the words for a refusal
+  const isDue = async () => (await isUnformed(settings, docker).catch(unlessRefusal)) === true;
   if (!(await isDue())) return false;
   // another operator's first deploy looks the same while it runs
   return withLocks({ prefix, what, docker }, () => async () => {

@@ -12,7 +12,7 @@ import {
   type Companion,
 } from '../../../cluster/image-tag.js';
 import { statePath } from '../../../cluster/state-path.js';
-import { messageOf, UserError } from '../../lib/errors.js';
+import { messageOf, unless, UserError } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { deployedObjects } from '../../state/terraform-state.js';
@@ -155,13 +155,9 @@ async function provide(
 
 /** Undefined if there is none, or it is unknown: a build may be part of the repair. */
 async function machineOfPrimary(): Promise<number | undefined> {
-  try {
-    const view = await withLive(declaredMachines(), async (live) => readCluster(live, { askEntryPoint: false }));
-    return view && primaryOf(view)?.id;
-  } catch (error) {
-    if (error instanceof UserError) return undefined;
-    throw error;
-  }
+  const reading = withLive(declaredMachines(), async (live) => readCluster(live, { askEntryPoint: false }));
+  const view = await unless(UserError, reading);
+  return view && primaryOf(view)?.id;
 }
 
 async function buildOn(

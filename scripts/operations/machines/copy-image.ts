@@ -6,7 +6,7 @@ import { dockerOn, type Engine } from '../../access/engine.js';
 import { localEngine } from '../../access/engines.js';
 import { collectErrors } from '../../lib/child-errors.js';
 import { waitForExit } from '../../lib/command.js';
-import { messageOf, UserError } from '../../lib/errors.js';
+import { messageOf, unless, UserError } from '../../lib/errors.js';
 import { sizeText } from '../../status/format.js';
 
 /** Milliseconds. An engine unpacks the image after its last byte, without a sign of life. */
@@ -20,13 +20,8 @@ export async function architectureOf(engine: Engine): Promise<string> {
 /** The local engine, if it has `image` for the architecture of `target`. The operator's machine needs no engine. */
 export async function localSource(image: string, target: Engine, local = localEngine()): Promise<Engine | undefined> {
   const wanted = await architectureOf(target);
-  try {
-    const [[actual] = []] = await local.rows(['image', 'inspect', '--format', '{{.Architecture}}', image]);
-    return actual === wanted ? local : undefined;
-  } catch (error) {
-    if (error instanceof UnreachableError) return undefined;
-    throw error;
-  }
+  const rows = await unless(UnreachableError, local.rows(['image', 'inspect', '--format', '{{.Architecture}}', image]));
+  return rows?.[0]?.[0] === wanted ? local : undefined;
 }
 
 /** Reads the image once, for all targets. @throws UserError naming each machine that does not have it afterwards */

@@ -3,7 +3,7 @@ import { UnreachableError } from '../../access/docker-errors.js';
 import type { Engine } from '../../access/engine.js';
 import { readBoot, readLogin } from '../../access/machine-facts.js';
 import { loginCommand } from '../../access/ssh-command.js';
-import { UserError } from '../../lib/errors.js';
+import { caught, UserError } from '../../lib/errors.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
 import { disabledDocker } from './machine-faults.js';
 
@@ -56,18 +56,14 @@ export async function expectNoShutdown(engine: Engine): Promise<void> {
 
 /** Returns when the machine answers with another boot: `reboot` ends while the old one still does. @throws UserError */
 export async function reboot(engine: Engine, wait: WaitOptions): Promise<void> {
-  const unlessUnreachable = (error: unknown) => {
-    if (error instanceof UnreachableError) return error;
-    throw error;
-  };
   const bootOtherThan = (old?: string) => async () => {
-    const boot = await readBoot(engine).catch(unlessUnreachable);
+    const boot = await readBoot(engine).catch(caught(UnreachableError));
     if (typeof boot !== 'string') return notYet(boot.message);
     return boot === old || boot === '' ? notYet('it has not gone down yet') : found(boot);
   };
   const before = await waitUntil(`${engine.name} to answer`, bootOtherThan(), wait);
   // the shutdown may cut the answer off
-  const answer = await engine.shell(askForReboot).catch(unlessUnreachable);
+  const answer = await engine.shell(askForReboot).catch(caught(UnreachableError));
   const [, printed = '', status = '0'] = (typeof answer === 'string' && /^([^]*)status=(\d+)$/m.exec(answer)) || [];
   if (Number(status) > 0 && Number(status) < bySignal)
     throw new UserError(`${engine.name} refuses to reboot: ${printed.trim() || `status ${status}`}`);

@@ -8,7 +8,7 @@ import { readProtection } from '../../access/protection.js';
 import { readCluster } from '../../access/read.js';
 import { servedCertificate } from '../../access/served-certificate.js';
 import { primaryOf } from '../../access/view.js';
-import { InterruptedError } from '../../lib/errors.js';
+import { unlessInterrupted } from '../../lib/errors.js';
 import { readSecrets, secretsPath } from '../../state/secrets.js';
 import type { Fact, Seen } from '../shared/step.js';
 import type { Sessions } from './sessions.js';
@@ -53,12 +53,12 @@ async function askSql(
   if (!withArchitecture) return { view };
   if (sql === undefined || endpoint === undefined) return { view, architecture: undefined };
   const query = async (text: string) => sql.query(endpoint, text, { deadline: deadlines.port });
-  const isChanged = await isArchitectureChanged(query).catch(asUnknown);
+  const isChanged = await isArchitectureChanged(query).catch(unlessInterrupted);
   return { view, architecture: isChanged === undefined ? undefined : isChanged ? 'other' : 'same' };
 }
 
 async function askHolders(prefix: string, docker: Docker): Promise<Pick<Seen, 'holders'>> {
-  return { holders: (await readProtection(prefix, docker).catch(asUnknown))?.holders };
+  return { holders: (await readProtection(prefix, docker).catch(unlessInterrupted))?.holders };
 }
 
 async function askCertificates(
@@ -68,12 +68,7 @@ async function askCertificates(
   if (machines === undefined) return {};
   const shown = containers.map(async ({ container, postgres }) => {
     const asked = postgres && servedCertificate(docker.engineOf(container), postgres, deadlines.port);
-    return [container, (await asked?.catch(asUnknown))?.fingerprint256] as const;
+    return [container, (await asked?.catch(unlessInterrupted))?.fingerprint256] as const;
   });
   return { certificates: new Map(await Promise.all(shown)) };
-}
-
-function asUnknown(error: unknown): undefined {
-  if (error instanceof InterruptedError) throw error;
-  return undefined;
 }

@@ -9,7 +9,7 @@ import { askAccess } from '../../../access/server-access.js';
 import { readServerRecords } from '../../../access/server-records.js';
 import { answeringServers, primaryOf } from '../../../access/view.js';
 import { queryOf } from '../../../catalog/session.js';
-import { InterruptedError } from '../../../lib/errors.js';
+import { unlessInterrupted } from '../../../lib/errors.js';
 import { declaredSettings } from '../../settings/declared-settings.js';
 import { isAuthorityLine } from '../stored-authority.js';
 import type { Original } from './admission.js';
@@ -27,9 +27,13 @@ export interface Clues {
 export async function readOriginal(live: Live, { settings, ofApp, readStored }: Clues): Promise<Original> {
   const { prefix, docker } = live;
   const [access, logins, applied] = await Promise.all([
-    ifAnswered(runningServers(prefix, docker).then(async (servers) => askAccess(servers, docker, true))),
-    ifAnswered(readLoginNames(live)),
-    ifAnswered(readServerRecords(prefix, docker).then((records) => records.get(declarationRecord))),
+    runningServers(prefix, docker)
+      .then(async (servers) => askAccess(servers, docker, true))
+      .catch(unlessInterrupted),
+    readLoginNames(live).catch(unlessInterrupted),
+    readServerRecords(prefix, docker)
+      .then((records) => records.get(declarationRecord))
+      .catch(unlessInterrupted),
   ]);
   // a server without rules may have lost them with its data, so that proves nothing
   const inForce = access?.newest?.policy;
@@ -56,11 +60,4 @@ async function readLoginNames(live: Live): Promise<string[] | undefined> {
       where rolcanlogin and (rolsuper or rolconnlimit <> 0) and coalesce(rolvaliduntil, 'infinity') > now()`,
   );
   return rows.map(({ role }) => role);
-}
-
-async function ifAnswered<T>(question: Promise<T>): Promise<T | undefined> {
-  return question.catch((error: unknown) => {
-    if (error instanceof InterruptedError) throw error;
-    return undefined;
-  });
 }
