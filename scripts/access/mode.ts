@@ -1,10 +1,10 @@
 /** What a cluster is doing. It is derived from what the servers and this checkout store, and says nothing of health. */
 import * as z from 'zod';
-import { readRecord, recordPath, type ClusterRecord } from '../../cluster/cluster-record.js';
+import type { ClusterRecord } from '../../cluster/cluster-record.js';
 import { withoutLost } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
 import { SettingsError } from '../../cluster/settings/checks.js';
-import { projectDirectory } from '../lib/paths.js';
+import { readLocalRecord } from '../state/deploy-record.js';
 import { declarationRecord } from './declaration-record.js';
 import type { Docker } from './docker.js';
 import type { Mark } from './image/volume-reading.js';
@@ -94,7 +94,7 @@ export function modeIn(seen: Observation<'records'>): ModeReading {
 /** A damaged file must not stop the commands that need nothing else of it. */
 function localRecord(prefix: string): ClusterRecord {
   try {
-    return readRecord(recordPath(projectDirectory, prefix));
+    return readLocalRecord(prefix);
   } catch (error) {
     if (error instanceof SettingsError) return {};
     throw error;

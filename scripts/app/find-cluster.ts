@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { hasOwnApp } from '../../base/own-app.mjs';
 import { defaultHost, providerVariables } from '../../base/provider-engine.mjs';
-import { readRecord, recordPath } from '../../cluster/cluster-record.js';
 import { inventoryVariable, type DeclaredCluster } from '../../cluster/inventory.js';
 import { SettingsError } from '../../cluster/settings/checks.js';
 import { projectEnvironment } from '../../cluster/settings/load.js';
@@ -12,6 +11,7 @@ import { openDocker } from '../access/docker.js';
 import { orUndefined, UserError } from '../lib/errors.js';
 import { seemsInOwnStack, seemsStandalone, stackDeploy } from '../lib/own-stack.js';
 import { projectDirectory } from '../lib/paths.js';
+import { readLocalRecord } from '../state/deploy-record.js';
 import { choose } from './choose.js';
 import { listClusters } from './run-app.js';
 
@@ -117,12 +117,8 @@ async function isSettled(): Promise<boolean> {
 
 /** Such a cluster never gets hosts, whereas recorded hosts may be older than the code. */
 function beganOnOneMachine(prefix: string): boolean {
-  try {
-    const { firstDeploy, hosts } = readRecord(recordPath(projectDirectory, prefix));
-    return firstDeploy?.finished === true && hosts === undefined;
-  } catch {
-    return false;
-  }
+  const { firstDeploy, hosts } = orUndefined(() => readLocalRecord(prefix)) ?? {};
+  return firstDeploy?.finished === true && hosts === undefined;
 }
 
 /** Whether the engine that the variables name has servers of the cluster. */
@@ -157,7 +153,7 @@ async function readableClusters(): Promise<DeclaredCluster[]> {
 
 /** Any other cluster of the default prefix may be a standalone one, or that of another app. */
 function isDeployedByApp(prefix: string): boolean {
-  const record = orUndefined(() => readRecord(recordPath(projectDirectory, prefix)));
+  const record = orUndefined(() => readLocalRecord(prefix));
   return record?.firstDeploy !== undefined && seemsInOwnStack(prefix);
 }
 

@@ -3,7 +3,6 @@
  * them, but an interrupted deploy of an earlier one may have left a pause, together with a record that says so.
  */
 import * as z from 'zod';
-import { readRecord, recordPath } from '../../cluster/cluster-record.js';
 import type { Sources } from '../access/read.js';
 import type { Observation } from '../access/observation.js';
 import {
@@ -14,8 +13,7 @@ import {
   type RecordKind,
 } from '../access/server-records.js';
 import type { ClusterView, NodeView } from '../access/view.js';
-import { projectDirectory } from '../lib/paths.js';
-import { changeRecord } from '../state/deploy-record.js';
+import { changeRecord, readLocalRecord } from '../state/deploy-record.js';
 import { votersOf } from '../status/health.js';
 
 type Servers = Pick<Sources, 'prefix' | 'docker'>;
@@ -42,7 +40,7 @@ export async function copyPauseRecord({ prefix, docker }: Servers): Promise<void
 export function mayHaveUntimedPause(seen: Observation<'records'>): boolean {
   const records = recordsIfKnown(seen);
   if (records === undefined || records.get(pauseRecord) === true) return true;
-  return readRecord(recordPath(projectDirectory, seen.prefix)).failoverPaused === true;
+  return readLocalRecord(seen.prefix).failoverPaused === true;
 }
 
 /** Leaves a pause alone that is not on record, because the user has set it. @throws RecordsUnansweredError */
@@ -54,7 +52,7 @@ export async function endUntimedPause(
   const { prefix, docker } = servers;
   // another checkout may have set this pause, or ended ours before the user set one
   if (raft.available && !raft.failoverEnabled) await copyPauseRecord(servers);
-  if (readRecord(recordPath(projectDirectory, prefix)).failoverPaused !== true) return;
+  if (readLocalRecord(prefix).failoverPaused !== true) return;
   await enableFailover();
   await writeServerRecord(prefix, docker, pauseRecord, false);
   changeRecord(prefix, { failoverPaused: undefined });

@@ -1,4 +1,4 @@
-/** Writes the local record of a cluster (see cluster/cluster-record.ts) and its remembered settings. */
+/** Reads and writes the local record of a cluster (see cluster/cluster-record.ts) and its remembered settings. */
 import { dirname } from 'node:path';
 import { currentAttempt, readRecord, recordPath, type ClusterRecord } from '../../cluster/cluster-record.js';
 import { hookBeginEmptyVariable, type HookCluster } from '../../cluster/hook-input.js';
@@ -9,6 +9,11 @@ import { readTextFile } from '../../base/text-file.mjs';
 import { projectDirectory, removePrivateFile, writePrivateFile } from '../lib/paths.js';
 import { ownerOfRun } from '../lib/rolling-update-lock.js';
 import { forgetFormerRecord } from '../migrations/former-files.js';
+
+/** Empty if there is none. @throws SettingsError when it is damaged */
+export function readLocalRecord(prefix: string, root = projectDirectory): ClusterRecord {
+  return readRecord(recordPath(root, prefix));
+}
 
 /**
  * Merge `changes` into the record; an undefined value removes its field.
@@ -37,39 +42,39 @@ export function forgetRecord(prefix: string, root = projectDirectory): void {
 
 /** Whether the first deploy, or one by npm start, has begun and not succeeded. */
 export function isDeployUnfinished(prefix: string, root = projectDirectory): boolean {
-  const { unfinished, firstDeploy } = readRecord(recordPath(root, prefix));
+  const { unfinished, firstDeploy } = readLocalRecord(prefix, root);
   return unfinished === true || firstDeploy?.finished === false;
 }
 
 /** Whether checkAndPrepareDeploy() has passed in this run of Terraform. */
 export function hasPassedInThisRun(prefix: string): boolean {
-  const { tried } = readRecord(recordPath(projectDirectory, prefix));
+  const { tried } = readLocalRecord(prefix);
   const { pid, started } = ownerOfRun();
   return tried?.run?.pid === pid && tried.run.started === started && tried.problem === undefined;
 }
 
 /** Call only right after the guards have passed: any unmanaged object that appears later belongs to this deploy. */
 export function beginFirstDeploy(prefix: string, root = projectDirectory): void {
-  const attempt = currentAttempt(readRecord(recordPath(root, prefix)).firstDeploy);
+  const attempt = currentAttempt(readLocalRecord(prefix, root).firstDeploy);
   const consent = hasBeginEmptyFlag(prefix, root) && { beginsEmpty: true as const };
   changeRecord(prefix, { firstDeploy: { attempt, finished: false, ...consent } }, root);
 }
 
 /** Whether `start --begin-empty` runs this deploy, or has begun the first deploy that this one resumes. */
 export function hasBeginEmptyFlag(prefix: string, root = projectDirectory): boolean {
-  const isResumed = readRecord(recordPath(root, prefix)).firstDeploy?.beginsEmpty === true;
+  const isResumed = readLocalRecord(prefix, root).firstDeploy?.beginsEmpty === true;
   return isResumed || process.env[hookBeginEmptyVariable] === prefix;
 }
 
 /** Call before any server gets the secrets. From then on, a resumed first deploy is no new attempt. */
 export function beginJoining(prefix: string, root = projectDirectory): void {
-  const { firstDeploy } = readRecord(recordPath(root, prefix));
+  const { firstDeploy } = readLocalRecord(prefix, root);
   if (firstDeploy?.finished === false) changeRecord(prefix, { firstDeploy: { ...firstDeploy, joins: true } }, root);
 }
 
 /** Record that the cluster has formed. A cluster that predates the record has no first deploy to finish. */
 export function finishFirstDeploy(prefix: string, root = projectDirectory): void {
-  const { firstDeploy } = readRecord(recordPath(root, prefix));
+  const { firstDeploy } = readLocalRecord(prefix, root);
   const finished = firstDeploy && { attempt: firstDeploy.attempt, finished: true };
   changeRecord(prefix, { firstDeploy: finished, restore: undefined }, root);
 }
@@ -82,14 +87,14 @@ export function recordMachines(
   { prefix, machines }: Pick<HookCluster, 'prefix' | 'machines'>,
   { settled = false, root = projectDirectory } = {},
 ): void {
-  const { hosts: before = {} } = readRecord(recordPath(root, prefix));
+  const { hosts: before = {} } = readLocalRecord(prefix, root);
   const kept = machines?.filter((machine) => isActive(machine) || (!settled && machine.id in before));
   changeRecord(prefix, { hosts: kept && hostsOf(kept) }, root);
 }
 
 /** Whether this checkout has begun a first deploy whose cluster has not formed yet. */
 export function isFirstDeployUnfinished(prefix: string, root = projectDirectory): boolean {
-  return readRecord(recordPath(root, prefix)).firstDeploy?.finished === false;
+  return readLocalRecord(prefix, root).firstDeploy?.finished === false;
 }
 
 /** Whether the next deploy is a new attempt at the first one. Guard then runs again, and removes what a killed one has left. */

@@ -15,6 +15,7 @@ import { terraformWithin } from '../lib/operation.js';
 import { orUndefined, unless, UserError } from '../lib/errors.js';
 import { projectDirectory, writePrivateFile } from '../lib/paths.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
+import { hookAddress } from '../../cluster/hooks.js';
 
 /** The form of a state that OpenTofu has encrypted because TF_ENCRYPTION is set. */
 const encrypted = z.object({ encrypted_data: z.string() });
@@ -100,8 +101,7 @@ export async function deployedMarker(path: string): Promise<string | undefined> 
 
 /** Whether a destroy of cluster `prefix` runs the hook Teardown. @throws UserError when the state is damaged */
 export async function hasTeardown(prefix: string): Promise<boolean> {
-  const { resources = [] } = (await readState(statePath(projectDirectory, prefix))) ?? {};
-  return resources.some(({ name, instances }) => name === 'teardown' && instances.length > 0);
+  return (await deployedAddresses(statePath(projectDirectory, prefix))).includes(hookAddress('teardown'));
 }
 
 /**

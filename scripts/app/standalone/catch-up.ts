@@ -1,6 +1,5 @@
 /** Brings the folder of a standalone cluster up to its servers, before a deploy, a plan or a destroy relies on it. */
 import { commandName, projectNoun } from '../../../base/commands.mjs';
-import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
@@ -18,6 +17,7 @@ import { withLocks, type Admitted } from '../../operations/entry/enter.js';
 import { takeRemembered } from '../../operations/adoption/remembered-settings.js';
 import { isNewToFolder, readStanding, type Standing } from '../../operations/adoption/standing.js';
 import type { Tools } from '../../operations/shared/tools.js';
+import { readLocalRecord } from '../../state/deploy-record.js';
 
 /** Milliseconds for servers that were started to report their members. */
 const startDeadline = 60_000;
@@ -120,7 +120,7 @@ async function forgetUnsavedJoin(prefix: string): Promise<void> {
 
 /** Until a first deploy has reached Join, each attempt runs Guard, which removes what a killed one has left. */
 async function isLagging(prefix: string, { kind }: Standing, tools: Tools): Promise<boolean> {
-  const { firstDeploy } = readRecord(recordPath(projectDirectory, prefix));
+  const { firstDeploy } = readLocalRecord(prefix);
   const isOwnDeploy = firstDeploy?.finished === false ? firstDeploy.joins === true : kind === 'last';
   return isOwnDeploy && lacksContainers(prefix, tools);
 }

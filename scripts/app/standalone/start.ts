@@ -2,7 +2,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { commandName } from '../../../base/commands.mjs';
 import { catalogOf } from '../../../cluster/catalog.js';
-import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { fileProblems } from '../../../cluster/declared-packages.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
@@ -19,7 +18,7 @@ import type { ClusterView } from '../../access/view.js';
 import { isRefusal, UserError } from '../../lib/errors.js';
 import { once } from '../../lib/once.js';
 import { seemsStandalone } from '../../lib/own-stack.js';
-import { programDirectory, projectDirectory } from '../../lib/paths.js';
+import { programDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { $ } from '../../lib/shell.js';
 import { findTerraform } from '../../lib/terraform.js';
@@ -33,7 +32,7 @@ import { reconcileAll } from '../../operations/reconcile/reconcile.js';
 import type { Review } from '../../plan/review.js';
 import { findShortages } from '../../preflight/capacity.js';
 import { findObstacles, findUnmanaged } from '../../preflight/guards.js';
-import { isDeployUnfinished, isNewAttempt } from '../../state/deploy-record.js';
+import { isDeployUnfinished, isNewAttempt, readLocalRecord } from '../../state/deploy-record.js';
 import { deploy } from '../deploy.js';
 import type { SavedPlan } from '../saved-plan.js';
 import { applyStandalone } from './apply.js';
@@ -163,7 +162,7 @@ async function allEnded<T extends readonly Promise<unknown>[] | []>(work: T) {
 
 /** Join restores the data, and a state that has outlived the volumes says that it has run. So it has to be replaced. */
 function joinOfRestore(prefix: string): string | undefined {
-  return readRecord(recordPath(projectDirectory, prefix)).restore && hookAddress('join');
+  return readLocalRecord(prefix).restore && hookAddress('join');
 }
 
 function clusterOf(settings: ClusterSettings): HookCluster {
@@ -184,7 +183,7 @@ async function checkHosts(settings: ClusterSettings, { report, isReviewed = fals
 /** The review checks the machines too. That is early enough if no machine is new, and nothing has to be started before it. */
 async function mayCheckLater(settings: ClusterSettings): Promise<boolean> {
   const { prefix } = settings;
-  const deployed = machinesOf(readRecord(recordPath(projectDirectory, prefix)));
+  const deployed = machinesOf(readLocalRecord(prefix));
   if (!seemsStandalone(prefix) || !isDeepStrictEqual(deployed, machinesOf(settings))) return false;
   const docker = openDocker();
   await expectAnswering(prefix, docker);

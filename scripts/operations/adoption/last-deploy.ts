@@ -5,12 +5,11 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { readRemembered, rememberedSettingsPath } from '../../../cluster/settings/load.js';
 import { statePath } from '../../../cluster/state-path.js';
 import type { Docker } from '../../access/docker.js';
 import { ifMajority, updateServerRecord, type RecordKind } from '../../access/server-records.js';
-import { changeRecord, isFirstDeployUnfinished } from '../../state/deploy-record.js';
+import { changeRecord, isFirstDeployUnfinished, readLocalRecord } from '../../state/deploy-record.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { stateRevision } from '../../state/terraform-state.js';
 
@@ -81,12 +80,12 @@ export async function recordDeployHere(prefix: string, id: string): Promise<void
 }
 
 function idsHere(prefix: string): readonly string[] {
-  return readRecord(recordPath(projectDirectory, prefix)).lastDeploy?.ids ?? [];
+  return readLocalRecord(prefix).lastDeploy?.ids ?? [];
 }
 
 /** Also false if only the state was put back from an older copy. */
 export async function isDeployedHere(prefix: string, { id }: LastDeploy): Promise<boolean> {
-  const { lastDeploy: here } = readRecord(recordPath(projectDirectory, prefix));
+  const { lastDeploy: here } = readLocalRecord(prefix);
   if (here?.ids.includes(id) !== true) return false;
   const revision = await stateRevision(statePath(projectDirectory, prefix));
   return revision?.lineage === here.lineage && revision.serial >= here.serial;

@@ -1,22 +1,21 @@
 /** Whether a deploy restores the cluster, and what has to be out of its way. Most hooks load this. */
-import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { clusterLabel, restoringLabel, volumeName } from '../../../cluster/topology.js';
 import { closeArchives } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
-import { projectDirectory } from '../../lib/paths.js';
 import { generateSecrets, readSecrets, secretsPath, writeSecrets } from '../../state/secrets.js';
 import type { Docker } from '../../access/docker.js';
 import { upStates } from '../../access/engine-lists.js';
 import { dockerOn } from '../../access/engine.js';
 import { firstServerId } from '../../access/engines.js';
+import { readLocalRecord } from '../../state/deploy-record.js';
 import { findData } from './find-data.js';
 import type { RestoreSource } from './restore-source.js';
 
 /** The prop restoreFrom, or the request of an npm run restore that has not finished. */
 export function requestedRestore({ prefix, restoreFrom }: HookCluster): RestoreRequest | undefined {
-  return restoreFrom ?? readRecord(recordPath(projectDirectory, prefix)).restore;
+  return restoreFrom ?? readLocalRecord(prefix).restore;
 }
 
 /**

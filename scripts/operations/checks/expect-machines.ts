@@ -1,21 +1,20 @@
 /** Stops a deploy or a destroy at a machine that does not answer, before Terraform does so in its own words. */
-import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isActive } from '../../../cluster/hosts.js';
 import type { Docker } from '../../access/docker.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import { UserError } from '../../lib/errors.js';
-import { projectDirectory } from '../../lib/paths.js';
 import { lostAdvice } from '../../status/machine-advice.js';
 import { whyDisksMissing } from '../machines/disk-checks.js';
 import { checkMachines } from '../machines/preflight.js';
 import { whyMarkedMustStay } from '../members/remove-member-plan.js';
+import { readLocalRecord } from '../../state/deploy-record.js';
 
 /** Does nothing without `hosts`. @throws UserError naming each silent machine, and for a deployed one the line to write */
 export async function expectAnswering(prefix: string, { machines, engines }: Docker): Promise<void> {
   if (machines === undefined) return;
-  const { hosts: deployed = {} } = readRecord(recordPath(projectDirectory, prefix));
+  const { hosts: deployed = {} } = readLocalRecord(prefix);
   const answers = await Promise.all(
     engines.map(async (engine) => ({ machine: engine.machine, problem: await engine.whyUnreachable() })),
   );

@@ -1,5 +1,4 @@
 /** A deploy that has touched no server yet, as its rules see it. The cluster is observed once for all of them. */
-import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import { hookTrialsVariable, type HookCluster } from '../../../cluster/hook-input.js';
 import { withoutLost } from '../../../cluster/hosts.js';
@@ -12,7 +11,6 @@ import type { Part } from '../../access/image/volume-reading.js';
 import { observe, type Observation } from '../../access/observation.js';
 import { hasMajorityOfRecords } from '../../access/server-records.js';
 import { once } from '../../lib/once.js';
-import { projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import type { Findings } from '../../preflight/findings.js';
 import type { MachineFindings } from '../machines/preflight.js';
@@ -20,6 +18,7 @@ import type { End } from '../machines/reachability.js';
 import { endsOf } from '../machines/try-ports.js';
 import { hasMajorityOfVersions } from '../shared/version.js';
 import { mayChangeVersion } from '../upgrade/check.js';
+import { readLocalRecord } from '../../state/deploy-record.js';
 import { trySettings } from './trial.js';
 
 const ruleParts = ['records', 'version', 'dataVersion'] as const;
@@ -107,5 +106,5 @@ function hasPassedTrial(cluster: HookCluster): boolean {
 }
 
 function lastTrial({ prefix }: HookCluster) {
-  return readRecord(recordPath(projectDirectory, prefix)).tried;
+  return readLocalRecord(prefix).tried;
 }

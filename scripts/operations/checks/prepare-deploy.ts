@@ -4,13 +4,11 @@
  * Terraform cannot express this order: it destroys dependent servers before it changes a resource (decision 0002). So
  * every hook that precedes a change to a server calls this. The first caller does the work, and the others wait.
  */
-import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { exportersOf } from '../../../cluster/topology.js';
-import { changeRecord, isFirstDeployUnfinished, recordMachines } from '../../state/deploy-record.js';
+import { changeRecord, isFirstDeployUnfinished, readLocalRecord, recordMachines } from '../../state/deploy-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';
-import { projectDirectory } from '../../lib/paths.js';
 import { openReport, type Report } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { withStepLock } from '../../lib/step-lock.js';
@@ -67,7 +65,7 @@ export async function checkAndPrepareDeploy(
   const settings = trialHash(cluster);
   const run = ownerOfRun();
   const checkOnce = async () => {
-    const { tried } = readRecord(recordPath(projectDirectory, prefix));
+    const { tried } = readLocalRecord(prefix);
     if (tried?.settings === settings && tried.run?.pid === run.pid && tried.run.started === run.started) {
       if (tried.problem !== undefined) throw new UserError(tried.problem);
       return;

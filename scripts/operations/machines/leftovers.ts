@@ -1,10 +1,9 @@
 /** Finds what a machine has kept from an earlier time in the cluster, as one does that was given up as lost. */
-import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isLost, machineIdOf, machineName } from '../../../cluster/hosts.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
-import { changeRecord, isFirstDeployUnfinished } from '../../state/deploy-record.js';
+import { changeRecord, isFirstDeployUnfinished, readLocalRecord } from '../../state/deploy-record.js';
 import { listed, removalCommands, type NamedObject } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { readSecrets, secretsPath } from '../../state/secrets.js';
@@ -26,7 +25,7 @@ export interface Known {
 /** Remembers lost machines until they are seen empty, because their lines are deleted from `hosts`. */
 export function recordGivenUp({ prefix, machines }: HookCluster, ends: readonly End[]): void {
   if (machines === undefined) return;
-  const { givenUp = [] } = readRecord(recordPath(projectDirectory, prefix));
+  const { givenUp = [] } = readLocalRecord(prefix);
   const lost = machines.filter(isLost).map(({ id }) => id);
   const kept = givenUp.filter((id) => !ends.some(({ machine, isNew }) => isNew && machine.id === id));
   const all = [...new Set([...kept, ...lost])];
@@ -39,7 +38,7 @@ export async function findLeftovers(prefix: string, machines: readonly Contents[
     // what an unfinished first deploy has left is swept or taken over
     deployed: isFirstDeployUnfinished(prefix) ? new Set() : await deployedIds(statePath(projectDirectory, prefix)),
     members: readSecrets(secretsPath(prefix))?.members ?? [],
-    givenUp: readRecord(recordPath(projectDirectory, prefix)).givenUp ?? [],
+    givenUp: readLocalRecord(prefix).givenUp ?? [],
   };
   return machines.flatMap((contents) => {
     const leftovers = leftoversOf(prefix, contents, known);

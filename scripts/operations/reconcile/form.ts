@@ -1,11 +1,9 @@
 /** The first work of Join. It forms the cluster, or verifies that it has formed and has the declared settings. */
 import { declaredPolicy, hasRules } from '../../../cluster/access.js';
-import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { openClusterSql } from '../../access/open.js';
 import { recoverFromServers } from '../../access/recover-secrets.js';
 import { systemClock } from '../../lib/clock.js';
-import { projectDirectory } from '../../lib/paths.js';
-import { finishFirstDeploy, isFirstDeployUnfinished } from '../../state/deploy-record.js';
+import { finishFirstDeploy, isFirstDeployUnfinished, readLocalRecord } from '../../state/deploy-record.js';
 import { readSecrets, secretsPath, writeSecrets } from '../../state/secrets.js';
 import { closeServers } from '../access/send.js';
 import {
@@ -44,7 +42,7 @@ function hasFormed({ cluster, seen }: Run): boolean {
     secrets?.formed === true &&
     secrets.members?.join() === nodes.map(({ id }) => id).join() &&
     !isFirstDeployUnfinished(prefix) &&
-    readRecord(recordPath(projectDirectory, prefix)).restore === undefined;
+    readLocalRecord(prefix).restore === undefined;
   return isNoted && standbyOf === undefined && beginEmpty === undefined && runsAsDeclared(cluster, seen.view);
 }
 

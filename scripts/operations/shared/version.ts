@@ -3,15 +3,13 @@
  * changes a server, and an older program changes nothing from then on.
  */
 import { compareVersions, highestVersion, programVersion } from '../../../base/version.mjs';
-import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { majority } from '../../../cluster/quorum.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { observe, type Observation } from '../../access/observation.js';
 import { volumeVersionsIn, writeVolumeVersion, type VolumeVersion } from '../../access/server-versions.js';
-import { changeRecord } from '../../state/deploy-record.js';
+import { changeRecord, readLocalRecord } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
-import { projectDirectory } from '../../lib/paths.js';
 import { newerSentence } from '../../status/version.js';
 import type { Tools } from './tools.js';
 
@@ -58,7 +56,7 @@ export function isVersionRecorded({ nodes }: Pick<HookCluster, 'nodes'>, seen: O
   return (
     highestVersion(versionsIn(found)) === version &&
     staying.every((one) => one.known && one.version === version) &&
-    readRecord(recordPath(projectDirectory, seen.prefix)).version === version
+    readLocalRecord(seen.prefix).version === version
   );
 }
 
@@ -109,7 +107,7 @@ function versionOf(prefix: string, volumes: readonly VolumeVersion[]): string | 
       `nothing was changed: the version of cluster ${prefix} cannot be read (${causes}); fix that, then run this again`,
     );
   }
-  return readRecord(recordPath(projectDirectory, prefix)).version;
+  return readLocalRecord(prefix).version;
 }
 
 function refuseNewer(prefix: string, version: string | undefined): void {
