@@ -41,7 +41,7 @@ export function readConfiguration(bytes: Buffer, names: readonly string[]): Conf
   return { app, context, mistakes: misplaced };
 }
 
-function isObject(value: unknown): value is Record<string, unknown> {
+export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 

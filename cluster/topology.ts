@@ -23,6 +23,9 @@ import { reportReplicasAmong, withoutReportReplicas } from './report-replicas.js
 /** The most servers a cluster can have; also the number of hook slots that are always declared. */
 export const maximumNodes = 9;
 
+/** Every id that a server, and so a machine, can have. */
+export const possibleIds: readonly number[] = Array.from({ length: maximumNodes }, (_, index) => index + 1);
+
 /** Docker label of everything that belongs to a cluster; its value is the prefix. */
 export const clusterLabel = 'pgraft.cluster';
 

@@ -3,7 +3,6 @@
  * this value with pure functions, such as recordsIn() and tlsIn(). It has secrets, so it is never written to a file.
  */
 import { containerName } from '../../cluster/topology.js';
-import { UnreachableError, type DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Docker } from './docker.js';
 import {
   allParts,
@@ -15,7 +14,14 @@ import {
   type PartAnswer,
   type PartAnswers,
 } from './image/volume-reading.js';
-import { noImage, runOnVolume, serverVolumes, volumeDeadlines, type ServerVolume } from './server-volumes.js';
+import {
+  noImage,
+  orUnanswered,
+  runOnVolume,
+  serverVolumes,
+  volumeDeadlines,
+  type ServerVolume,
+} from './server-volumes.js';
 import type { RunOptions } from './transport.js';
 
 export interface ObservedServer<P extends Part = Part> extends ServerVolume {
@@ -133,15 +139,6 @@ export async function askParts<P extends Part>(
 ): Promise<PartAnswers<P>> {
   const { words, input, answersIn } = requestFor(parts, verifiersWait);
   return answersIn(await orUnanswered(docker.exec(container, words, { deadline, end, input })));
-}
-
-/** A machine that dies after the listing is one server less, like one that was silent before. */
-async function orUnanswered<T>(request: Promise<T>): Promise<T | DockerOutcome> {
-  return request.catch((error: unknown) => {
-    if (error instanceof UnreachableError)
-      return { ok: false, stdout: '', problem: error.message, failure: 'unanswered' };
-    throw error;
-  });
 }
 
 export type ContainerAnswer = PartAnswer & { readonly container: string };

@@ -1,5 +1,5 @@
 /** Builds a ClusterView from Docker and SQL, querying the servers in parallel. */
-import { containerName, maximumNodes, networkName, nodeName, volumeName } from '../../cluster/topology.js';
+import { containerName, networkName, nodeName, possibleIds, volumeName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
 import { UnreachableError } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
@@ -139,8 +139,9 @@ function dockerView(
 
 /** Nodes of which only the volume is left. */
 function lostNodes(prefix: string, { containers, volumes }: ClusterObjects): number[] {
-  const ids = Array.from({ length: maximumNodes }, (_, index) => index + 1);
-  return ids.filter((id) => volumes.includes(volumeName(prefix, id)) && !containers.some(({ node }) => node === id));
+  return possibleIds.filter(
+    (id) => volumes.includes(volumeName(prefix, id)) && !containers.some(({ node }) => node === id),
+  );
 }
 
 function missingNode(prefix: string, id: number): NodeView {

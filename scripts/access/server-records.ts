@@ -15,7 +15,7 @@ import type { Docker } from './docker.js';
 import { recordFile } from './image/paths.js';
 import { configured, marks, type Mark } from './image/volume-reading.js';
 import { observe, type Observation, type ObservedServer, type ObserveOptions } from './observation.js';
-import { attempt, changeVolume, type ServerVolume } from './server-volumes.js';
+import { changeVolume, noImage, orUnanswered, type ServerVolume } from './server-volumes.js';
 
 // the size tells a whole input from one that ended because the connection did
 const writing =
@@ -247,8 +247,8 @@ async function distribute(found: Survey, copies: readonly Copy[], docker: Docker
     const args = ['-c', writing, 'sh', recordFile(one.name), String(Buffer.byteLength(input))];
     // a container that has hung is not waited for again
     const place = server.hasAnswered ? server : { ...server, container: undefined };
-    const { ok, problem } = await attempt(changeVolume(place, args, docker, input));
-    return ok ? [] : problemOf({ ...server, problem });
+    const outcome = await orUnanswered(changeVolume(place, args, docker, input));
+    return outcome?.ok === true ? [] : problemOf({ ...server, problem: outcome?.problem ?? noImage });
   };
   const fill = async (server: Holdings) =>
     'problem' in server

@@ -1,11 +1,11 @@
 /** Runs a shell on the servers' volumes: in the server's container, or in a temporary one where that does not run. */
 import { latestImage } from '../../cluster/image-tag.js';
 import { postgresVersions } from '../../cluster/postgres-version.js';
-import { maximumNodes, volumeName } from '../../cluster/topology.js';
+import { possibleIds, volumeName } from '../../cluster/topology.js';
+import { caught } from '../lib/errors.js';
 import { UnreachableError, type DockerOutcome } from './docker-errors.js';
 import { type ClusterObjects, type Container, type Docker } from './docker.js';
 import type { Engine } from './engine.js';
-import type { ImageAnswer } from './image/client.js';
 import { volumeDirectory } from './image/paths.js';
 
 /** Milliseconds. A server that hangs must not hold up a switchover for long. */
@@ -21,7 +21,7 @@ export interface ServerVolume {
 
 /** The servers' volumes on the engines that answer. @param image the declared one, which may not be built */
 export function serverVolumes(prefix: string, { containers, volumes }: ClusterObjects, image?: string): ServerVolume[] {
-  return Array.from({ length: maximumNodes }, (_, index) => index + 1).flatMap((id) => {
+  return possibleIds.flatMap((id) => {
     const [volume, container] = [volumeName(prefix, id), containers.find(({ node }) => node === id)];
     // a volume that was recreated by hand has no label
     if (container === undefined && !volumes.includes(volume)) return [];
@@ -66,14 +66,10 @@ export async function runOnVolume(
 }
 
 /** A machine that dies after the listing is one server less, like one that was silent before. */
-export async function attempt(command: Promise<DockerOutcome | undefined>): Promise<Omit<ImageAnswer, 'cause'>> {
-  const notRun = { ok: false, stdout: '', failure: 'unanswered' } as const;
-  try {
-    return (await command) ?? { ...notRun, problem: noImage };
-  } catch (error) {
-    if (error instanceof UnreachableError) return { ...notRun, problem: error.message };
-    throw error;
-  }
+export async function orUnanswered<T>(request: Promise<T>): Promise<T | (DockerOutcome & { readonly code?: never })> {
+  const outcome = await request.catch(caught(UnreachableError));
+  if (!(outcome instanceof UnreachableError)) return outcome;
+  return { ok: false, stdout: '', problem: outcome.message, failure: 'unanswered' };
 }
 
 /** Any image of the servers has a shell. One that was loaded or pulled lacks the tag of the latest. */

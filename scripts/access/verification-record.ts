@@ -7,7 +7,7 @@ import type { Live } from './open.js';
 import { readEach, type OnUnknown } from './sql.js';
 import { answeringServers, type ClusterView } from './view.js';
 import { verificationSchema, type Verification } from './verification.js';
-import { attempt } from './server-volumes.js';
+import { orUnanswered } from './server-volumes.js';
 
 const path = '/var/lib/postgresql/cluster/verification.json';
 const deadlines = { read: 5_000, write: 30_000 };
@@ -50,6 +50,6 @@ export async function saveVerification(docker: Docker, result: Verification): Pr
 /** Replaces a file durably. @returns why that failed; undefined if it did not */
 export async function writeOnVolume(docker: Docker, container: string, file: string, input: string) {
   const command = ['sh', '-ec', 'cat >"$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "${1%/*}"', 'sh', file];
-  const { ok, problem } = await attempt(docker.exec(container, command, { input, deadline: deadlines.write }));
+  const { ok, problem } = await orUnanswered(docker.exec(container, command, { input, deadline: deadlines.write }));
   return ok ? undefined : problem;
 }

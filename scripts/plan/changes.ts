@@ -5,7 +5,7 @@ import { markerAddress, type Marker } from '../../cluster/marker.js';
 import { reportVariable } from '../../cluster/report-replicas.js';
 import type { BackupSettings } from '../../cluster/settings/backup.js';
 import { variablesIn } from '../../cluster/settings/traces.js';
-import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
+import { containerName, nodeName, possibleIds, volumeName } from '../../cluster/topology.js';
 import { backupChange, parseBackupSettings, type BackupChange } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';
 import { declarationOf } from './declaration.js';
@@ -244,8 +244,7 @@ interface Slot {
 }
 
 function slotsOf(prefix: string, plan: TerraformPlan): Slot[] {
-  const all = (byVolume: boolean) =>
-    Array.from({ length: maximumNodes }, (_, index) => slot(prefix, index + 1, plan, byVolume)).flat();
+  const all = (byVolume: boolean) => possibleIds.flatMap((id) => slot(prefix, id, plan, byVolume));
   const slots = all(false);
   // a protected cluster that was taken out of the code has left only its volumes
   return slots.some(({ before, after }) => before && after) ? slots : all(true);

@@ -8,9 +8,9 @@ import { markerInput } from '../../cluster/marker.js';
 import {
   clusterLabel,
   credentialsVolume,
-  maximumNodes,
   networkName,
   nodeName,
+  possibleIds,
   volumeName,
 } from '../../cluster/topology.js';
 import { field, readPlan, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
@@ -201,8 +201,7 @@ function shortName(prefix: string, type: string | undefined, side: Attributes): 
       return name === networkName(prefix) ? 'network' : undefined;
     case 'docker_volume': {
       if (name === credentialsVolume(prefix)) return 'credentials';
-      const ids = Array.from({ length: maximumNodes }, (_, index) => index + 1);
-      const id = ids.find((one) => volumeName(prefix, one) === name);
+      const id = possibleIds.find((one) => volumeName(prefix, one) === name);
       return id === undefined ? undefined : `${nodeName(id)}_data`;
     }
     default:
@@ -221,8 +220,7 @@ function imagesOf(parts: readonly Part[], { resources }: TerraformPlan): Part[] 
     .filter(({ address }) => address === hookAddress('guard'))
     .flatMap(({ change: guard }) => {
       const stem = guard.address.replace(/terraform_data\.([^.]*)guard$/, 'docker_image.$1node');
-      const machines = Array.from({ length: maximumNodes }, (_, index) => index + 1);
-      return [undefined, ...machines].flatMap((id) => {
+      return [undefined, ...possibleIds].flatMap((id) => {
         const image = resources.get(onMachine(stem, id));
         return image === undefined ? [] : [{ address: onMachine('docker_image.node', id), change: image }];
       });

@@ -3,7 +3,7 @@ import type { Catalog, DeclaredRole } from '../../cluster/catalog.js';
 import { onMachine } from '../../cluster/hosts.js';
 import { connectionLimitIn, reservedConnectionsIn } from '../../cluster/settings/postgres.js';
 import { variablesIn } from '../../cluster/settings/traces.js';
-import { maximumNodes, nodeName } from '../../cluster/topology.js';
+import { nodeName, possibleIds } from '../../cluster/topology.js';
 import { orUndefined } from '../lib/errors.js';
 import { plannedCatalog } from './catalog.js';
 import { count } from './format.js';
@@ -27,8 +27,6 @@ interface Demand {
   /** The reserves of a server with a high limit. A low limit has smaller ones. */
   readonly fullReserves: number;
 }
-
-const ids = Array.from({ length: maximumNodes }, (_, index) => index + 1);
 
 /** The role `app` and its database always exist. */
 const builtIn = 'app';
@@ -66,8 +64,8 @@ function demandOf(plan: Plan, side: 'before' | 'after'): Demand | undefined {
       .map((name) => plan.resources.get(`docker_container.${name}`)?.[side])
       .filter((container) => container !== undefined)
       .map(({ env }) => (Array.isArray(env) ? env.map(String) : undefined));
-  const servers = environments(ids.map(nodeName));
-  const writers = environments(['rw', ...ids.map((id) => onMachine('rw', id))]);
+  const servers = environments(possibleIds.map(nodeName));
+  const writers = environments(['rw', ...possibleIds.map((id) => onMachine('rw', id))]);
   const poolSize = Number(variablesIn(writers[0]).get('PGRAFT_POOL_SIZE'));
   const [server] = servers;
   if (server === undefined) return undefined;

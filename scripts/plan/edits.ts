@@ -9,6 +9,7 @@ import { withBackups } from '../../cluster/settings/postgres.js';
 import { defaultOf, isSetting, type Key } from '../../cluster/settings/schema.js';
 import { furtherNames, readTlsTrigger } from '../../cluster/tls.js';
 import { orUndefined } from '../lib/errors.js';
+import { isObject } from '../../cluster/configuration-file.js';
 import { unset, type Cause } from './causes.js';
 import type { ClusterChanges } from './changes.js';
 import { shownValue } from './redact.js';
@@ -205,8 +206,4 @@ function textOf<T>(trigger: unknown, read: (text: string) => T): T | undefined {
 
 function orUnset<T>(list: readonly T[]): readonly T[] | undefined {
   return list.length === 0 ? undefined : list;
-}
-
-function isObject(value: unknown): value is Values {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -4,11 +4,9 @@ import { hookAddress } from '../../cluster/hooks.js';
 import { eachMachine, onMachine } from '../../cluster/hosts.js';
 import { isInRange } from '../../cluster/settings/subnet.js';
 import { variablesIn } from '../../cluster/settings/traces.js';
-import { maximumNodes } from '../../cluster/topology.js';
+import { possibleIds } from '../../cluster/topology.js';
 import type { ResourceChange, TerraformPlan } from './terraform-plan.js';
 import { poolersWaitForServer } from '../migrations/pooler-order.js';
-
-const machineIds = Array.from({ length: maximumNodes }, (_, index) => index + 1);
 
 /** RFC 1918, and the shared range that VPNs use. */
 const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'];
@@ -28,12 +26,12 @@ export function companionsOf({ resources }: Pick<TerraformPlan, 'resources'>): P
     const network = resources.get(`docker_network.${onMachine('network', id)}`);
     return network?.before !== undefined && network.after !== undefined;
   };
-  const ids = machineIds.some(stays) ? machineIds.filter(stays) : machineIds;
+  const ids = possibleIds.some(stays) ? possibleIds.filter(stays) : possibleIds;
   const standing = ['rw', 'ro', 'exporter'].flatMap((name) => {
     const changes = ids.flatMap((id) => resources.get(`docker_container.${onMachine(name, id)}`) ?? []);
     const [going, coming] = ['delete', 'create'].map((kind) => changes.find(({ action }) => action === kind));
     const change =
-      going && coming && !machineIds.some(stays)
+      going && coming && !possibleIds.some(stays)
         ? { ...coming, before: going.before }
         : (changes.find(({ action }) => action !== 'none') ?? changes[0]);
     return change === undefined ? [] : [[`docker_container.${name}`, change] as const];
@@ -90,7 +88,7 @@ export function poolersSentence(plan: Pick<TerraformPlan, 'resources'>): string 
 function replacementOf({ resources }: Pick<TerraformPlan, 'resources'>): 'together' | 'by machine' | 'with the roll' {
   const had = (address: string) => resources.get(address)?.before !== undefined;
   const goes = (address: string) => resources.get(address)?.action === 'replace';
-  const ids = machineIds.filter((id) => ['rw', 'ro'].some((name) => goes(`docker_container.${onMachine(name, id)}`)));
+  const ids = possibleIds.filter((id) => ['rw', 'ro'].some((name) => goes(`docker_container.${onMachine(name, id)}`)));
   if (ids.length > 0 && ids.every((id) => had(hookAddress('pooler-roll', id)))) return 'by machine';
   return ids.some((id) => poolersWaitForServer(resources, id)) ? 'with the roll' : 'together';
 }
@@ -155,7 +153,7 @@ export function openedBy({ resources }: Pick<TerraformPlan, 'resources'>): strin
       const address = exposedAddress(change?.after);
       return address === undefined || address === exposedAddress(change?.before) ? [] : [address];
     };
-    const ofMachines = machineIds.flatMap((id) => resources.get(`docker_container.${onMachine(name, id)}`) ?? []);
+    const ofMachines = possibleIds.flatMap((id) => resources.get(`docker_container.${onMachine(name, id)}`) ?? []);
     const hadAll = ofMachines.some(({ before }) => exposedAddress(before) === '0.0.0.0');
     const addresses =
       ofMachines.length === 0

@@ -2,7 +2,7 @@
 import { commandName } from '../../base/commands.mjs';
 import { isLost, machineName, optionalFields, sshTarget, withoutLost, type Machine } from '../../cluster/hosts.js';
 import { majority } from '../../cluster/quorum.js';
-import { maximumNodes } from '../../cluster/topology.js';
+import { possibleIds } from '../../cluster/topology.js';
 import { dockerAt } from '../access/docker-errors.js';
 import { leaderOf, whyBusy, type ClusterView, type NodeView } from '../access/view.js';
 
@@ -31,8 +31,7 @@ export function lostAdvice(
   const votes = ({ id }: Machine) => !members.some((member) => member.id === id && !member.voter);
   if (countIn(marked.filter(votes)) < majority(countIn(machines.filter(votes))))
     return `${gone}, run the following command, and then deploy with the same hosts: PGRAFT_HOSTS='${hosts}' ${commandName('recover')}`;
-  const slots = Array.from({ length: maximumNodes }, (_, index) => index + 1);
-  const free = slots.filter((id) => !machines.some((one) => one.id === id)).slice(0, ids.length);
+  const free = possibleIds.filter((id) => !machines.some((one) => one.id === id)).slice(0, ids.length);
   const added = free.length === 1 ? 'a new machine' : 'new machines';
   return `${gone}, deploy with these hosts${free.length === 0 ? '' : ` and ${added} as ${free.join(', ')}`}: ${hosts}`;
 }

@@ -2,7 +2,7 @@
 import { serverMessage } from '../../base/commands.mjs';
 import type { Docker } from '../access/docker.js';
 import { ofNode, runIn } from '../access/image/client.js';
-import { attempt } from '../access/server-volumes.js';
+import { orUnanswered } from '../access/server-volumes.js';
 import type { OnUnknown } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';
 import type { TakeoverFacts } from '../access/view-details.js';
@@ -18,7 +18,7 @@ export async function readTakeover(
   if (standbyOf(view)?.role !== 'following') return undefined;
   const serving = view.nodes.filter((node) => followFactsOf(node)?.replayed !== undefined);
   const answers = serving.map(async ({ id, container }): Promise<TakeoverFacts[]> => {
-    const { ok, stdout, code, problem } = await attempt(
+    const { ok, stdout, code, problem } = await orUnanswered(
       runIn(docker, container, ofNode('takeover', 'status'), { deadline }),
     );
     if (ok) return [{ id, ...factsIn(stdout) }];

@@ -3,12 +3,13 @@ import { commandName } from '../../base/commands.mjs';
 import { disagreementsOf, outcomeOf, sentenceOf, type Verification } from '../access/verification.js';
 import { sizeText } from './format.js';
 import type { ClusterView } from '../access/view.js';
+import { momentText } from './backup-lines.js';
 
 /** One line, or none if the result was not read. */
 export function verificationLines({ verification }: ClusterView): string[] {
   if (verification === undefined) return [];
   if (verification === null) return [`Last verification: none; ${commandName('verify')} compares the servers' data`];
-  return [`Last verification: ${momentText(verification.at)}, ${verdictOf(verification)}`];
+  return [`Last verification: ${momentText(Date.parse(verification.at))}, ${verdictOf(verification)}`];
 }
 
 /** A failed verification counts until a later one has checked the same again. */
@@ -28,17 +29,13 @@ export function disagreementReason({ verification }: ClusterView): string | unde
   return `the servers do not hold the same data, and any of them may be elected; ${commandName('verify')} tells more about ${[...servers].join(', ')}`;
 }
 
-export function momentText(iso: string): string {
-  return `${iso.slice(0, 19).replace('T', ' ')} UTC`;
-}
-
 /** Milliseconds up to which the end of a verification stands for all of it. */
 const short = 600_000;
 
 /** Says when the checks were made, unless that was just before the end. */
 function periodText({ at, began = at, runs }: Pick<Verification, 'at' | 'began' | 'runs'>): string {
   if (runs === undefined && Date.parse(at) - Date.parse(began) <= short) return '';
-  return `; each part was checked once${runs === undefined ? '' : `, in ${runs} runs`} since ${momentText(began)}`;
+  return `; each part was checked once${runs === undefined ? '' : `, in ${runs} runs`} since ${momentText(Date.parse(began))}`;
 }
 
 /** `passed: 3 servers hold the same, intact data (1.2 GiB)`. */

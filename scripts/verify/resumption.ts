@@ -7,7 +7,7 @@ import { saveVerification } from '../access/verification-record.js';
 import { isAboutWal, withOpenFindings, type Gap, type Verification } from '../access/verification.js';
 import { messageOf } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
-import { momentText } from '../status/verification-lines.js';
+import { momentText } from '../status/backup-lines.js';
 import type { Inspection } from './inspection.js';
 import { readProgress, writeProgress } from './progress-record.js';
 import { firstPosition, whyStartOver, type Position, type Progress } from './progress.js';
@@ -79,7 +79,7 @@ export class Resumption {
     inspection.jobs.estimate.before = saved.share;
     [this.#began, this.#runs, this.#position] = [saved.began, saved.runs + 1, saved.position];
     tools.report.note(
-      `Resuming the verification of ${momentText(saved.began)} at ${Math.floor(100 * saved.share)}%; ${commandName('verify', '--fresh')} starts over.`,
+      `Resuming the verification of ${momentText(Date.parse(saved.began))} at ${Math.floor(100 * saved.share)}%; ${commandName('verify', '--fresh')} starts over.`,
     );
     return this.#position;
   }

@@ -16,7 +16,7 @@ import { hookAddress, hookNames, type HookName } from '../../../cluster/hooks.js
 import { onMachine } from '../../../cluster/hosts.js';
 import { settingTriggers } from '../../../cluster/join-triggers.js';
 import { placementTriggers } from '../../../cluster/preferred-primary.js';
-import { definitionLabel, maximumNodes, volumeName } from '../../../cluster/topology.js';
+import { definitionLabel, possibleIds, volumeName } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../preflight/guards.js';
 import type { Container } from '../../access/docker.js';
 import { referencesIn } from '../../plan/terraform-plan.js';
@@ -245,7 +245,7 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
     return id === undefined ? undefined : ofContainer(id);
   },
   join: (_declared, { applied }, ids) => {
-    const leaves = Array.from({ length: maximumNodes }, (_, index) => ids.get(hookAddress('leave', index + 1)) ?? '');
+    const leaves = possibleIds.map((id) => ids.get(hookAddress('leave', id)) ?? '');
     return { triggers: { leaves: leaves.join(','), ...(applied && settingTriggers(applied.cluster)) } };
   },
   identity: ({ prefix }, { identity, containers }) => {

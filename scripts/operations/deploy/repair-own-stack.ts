@@ -4,7 +4,6 @@ import { containersOf, type ClusterObjects, type Docker } from '../../access/doc
 import { withLive } from '../../access/open.js';
 import { readServerRecords } from '../../access/server-records.js';
 import type { ClusterView } from '../../access/view.js';
-import { systemClock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import { stackDeploy } from '../../lib/own-stack.js';
 import type { Report } from '../../lib/report.js';
@@ -12,15 +11,12 @@ import { problemsOf } from '../../status/health.js';
 import { readStatus } from '../../status/read-status.js';
 import { changeCluster } from '../entry/change-cluster.js';
 import { startStopped } from './start-stopped.js';
-import { seeLogs, waitForState } from '../shared/node-commands.js';
+import { awaitAnswer } from '../shared/node-commands.js';
 import { settleUpgrade } from '../upgrade/settle.js';
 import { declarationRecord } from '../../access/declaration-record.js';
 import { awaitServers } from '../reconcile/health.js';
 import { needForDeploy } from './need-for-deploy.js';
 import { reconcileAll, reconcileBeforeDeploy } from '../reconcile/reconcile.js';
-
-/** Milliseconds for the entry point of a started server to answer. */
-const deadline = 60_000;
 
 /** @returns the status, which is healthy @throws UserError when a step fails, or the cluster needs a deploy */
 export async function repairOwnStack(report: Report): Promise<ClusterView> {
@@ -49,11 +45,7 @@ async function startContainers(prefix: string, docker: Docker, report: Report): 
   if (containersOf(before).every(({ status }) => status === 'running')) return before;
   await startStopped(before, docker, report);
   const started = before.containers.filter(({ status, lostNetwork }) => status === 'exited' && lostNetwork !== true);
-  await Promise.all(
-    started.map(async ({ container }) =>
-      waitForState(container, docker, { deadline, fix: seeLogs(container, docker), clock: systemClock }),
-    ),
-  );
+  await Promise.all(started.map(async ({ container }) => awaitAnswer(container, docker)));
   return docker.objects(prefix);
 }
 
