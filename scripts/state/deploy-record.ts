@@ -99,7 +99,7 @@ export function isFirstDeployUnfinished(prefix: string, root = projectDirectory)
 
 /** Whether the next deploy is a new attempt at the first one. Guard then runs again, and removes what a killed one has left. */
 export function isNewAttempt(prefix: string): boolean {
-  const { firstDeploy } = readRecord(recordPath(projectDirectory, prefix));
+  const { firstDeploy } = readLocalRecord(prefix);
   return firstDeploy?.finished === false && firstDeploy.joins !== true;
 }
 

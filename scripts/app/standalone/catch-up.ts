@@ -111,7 +111,7 @@ export async function catchUpForPlan(given: ClusterSettings, tools: Tools): Prom
 
 /** OpenTofu saves even a local state only every 20 s. One that has no container yet is for Guard to clean up after. */
 async function forgetUnsavedJoin(prefix: string): Promise<void> {
-  const { firstDeploy } = readRecord(recordPath(projectDirectory, prefix));
+  const { firstDeploy } = readLocalRecord(prefix);
   if (firstDeploy?.joins !== true) return;
   const deployed = await deployedObjects(statePath(projectDirectory, prefix));
   if (!deployed.some(({ type }) => type === 'docker_container'))
