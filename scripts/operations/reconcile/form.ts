@@ -40,7 +40,7 @@ function hasFormed({ cluster, seen }: Run): boolean {
   const secrets = readSecrets(secretsPath(prefix));
   const isNoted =
     secrets?.formed === true &&
-    secrets.members?.join() === nodes.map(({ id }) => id).join() &&
+    secrets.members.join() === nodes.map(({ id }) => id).join() &&
     !isFirstDeployUnfinished(prefix) &&
     readLocalRecord(prefix).restore === undefined;
   return isNoted && standbyOf === undefined && beginEmpty === undefined && runsAsDeclared(cluster, seen.view);
