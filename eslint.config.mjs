@@ -164,8 +164,8 @@ export default tseslint.config(
   },
   {
     files: ['{cluster,constructs,scripts,setup}/**/*.{ts,mjs}', 'main.ts'],
-    // the settings' descriptions are text of the manual
-    ignores: ['cluster/settings/{schema,page,props-source}.ts'],
+    // these write text for the manual and for contributors
+    ignores: ['cluster/settings/{schema,page,props-source}.ts', 'cluster/entry-point-constants.ts'],
     plugins: { pgraft: { rules: ownRules } },
     rules: { 'pgraft/command-names': 'error', 'pgraft/zod-import': 'error' },
   },

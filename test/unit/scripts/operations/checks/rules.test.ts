@@ -37,7 +37,7 @@ async function edited(world: FakeWorld, site = world.addCluster('pgraft'), chang
     review: async (options?: ReviewOptions) =>
       (await world.command(site, async () => reviewsOf(planFor(site), options))).reviews[0],
     /** As `deploy`, which gives the hooks what its review has found. */
-    async reviewForDeploy() {
+    reviewForDeploy: async () => {
       const { hookVariables } = await world.command(site, async () => reviewsOf(planFor(site)));
       for (const [name, value] of Object.entries(hookVariables)) vi.stubEnv(name, value);
     },
@@ -179,7 +179,9 @@ describe('a deploy of work_mem', () => {
     const { reviewForDeploy, hooks } = await sameVersion(world);
     const refusal = { ok: false, stdout: '', problem: 'pgraft-node: PostgreSQL does not start with work_mem' };
     const trials = vi.spyOn(Engine.prototype, 'runContainer').mockResolvedValue(refusal);
-    onTestFinished(() => void trials.mockRestore());
+    onTestFinished(() => {
+      trials.mockRestore();
+    });
     await reviewForDeploy();
     await expect(hooks()).rejects.toThrow('PostgreSQL does not start with work_mem');
   });
