@@ -71,9 +71,6 @@ export async function runIn(
   return answerOf(await docker.exec(container, words, options));
 }
 
-/** The image itself would only list the commands that it has. */
-const olderImage = 'it has an older image; deploy first';
-
 const codeLine = /(?<=^|; )pgraft-code: ([a-z-]+); /g;
 
 export function answerOf(outcome: DockerOutcome): ImageAnswer {
@@ -81,5 +78,8 @@ export function answerOf(outcome: DockerOutcome): ImageAnswer {
   const problem = outcome.problem.replace(codeLine, '');
   const code = given === undefined ? codeFor(releasedWordings, problem) : failureCodes.find((one) => one === given);
   const said = problem.replace(/^(.*; )?pgraft-(node|pooler|exporter): /, '');
-  return { ...outcome, problem, cause: code === 'unsupported' ? olderImage : said, code };
+  // Docker too can say "unknown command", but not under the name of an image's program
+  const isOlder = code === 'unsupported' && said !== problem;
+  const cause = isOlder ? `it has an older image (${said.replace(/; use .*/s, '')}); deploy first` : said;
+  return { ...outcome, problem, cause, code };
 }

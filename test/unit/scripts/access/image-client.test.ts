@@ -41,7 +41,8 @@ it.each([
   const { stderr } = node.command(words, input);
   const [first, message = '', end] = stderr.split('\n');
   expect([first, end]).toEqual([`pgraft-code: ${code}`, '']);
-  const cause = code === 'unsupported' ? 'it has an older image; deploy first' : message.slice('pgraft-node: '.length);
+  const said = message.slice('pgraft-node: '.length);
+  const cause = code === 'unsupported' ? `it has an older image (${said.split(';')[0] ?? ''}); deploy first` : said;
   const expected = { code, problem: message, cause };
   expect(answerTo(stderr)).toMatchObject(expected);
   // as a released image says it
@@ -62,4 +63,9 @@ it.each([
 ])('reads the code of a follower from %j', (lines, code) => {
   const facts = readFollowFacts(`follow_source=a\nfollow_archive=a\nfollow_delay=0\n${lines}`);
   expect([facts?.source, facts?.code]).toEqual(['a', code]);
+});
+
+it('does not blame the image for a command that Docker does not know', () => {
+  const { cause, problem } = answerTo('docker: unknown command: docker exec');
+  expect(cause).toBe(problem);
 });

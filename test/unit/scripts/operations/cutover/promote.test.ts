@@ -115,7 +115,7 @@ describe('a planned promotion is refused while the source serves', () => {
     ],
     [
       'the source has an older image',
-      ({ world }) => world.fail(/east 2 demotion check/, 'unknown command'),
+      ({ world }) => world.fail(/east 2 demotion check/, 'pgraft-node: unknown command'),
       /older image/,
     ],
     [
