@@ -77,7 +77,7 @@ interface StoreRun {
 /** A temporary container that asks the store ends by itself, because one that is left keeps a destroy from removing the network. */
 export function withinLimit(command: readonly string[], limit: number) {
   const limited = `timeout "$0" "$@" || { ended=$?; [ $ended != 124 ] || echo "pgraft-node: the backup store has not answered within $0 s" >&2; exit $ended; }`;
-  return { entrypoint: 'sh', command: ['-c', limited, String(limit / 1000), ...command] };
+  return { entrypoint: 'tini', command: ['--', 'sh', '-c', limited, String(limit / 1000), ...command] };
 }
 
 /** Runs one of storeScripts in a temporary container. @returns its output @throws UserError */

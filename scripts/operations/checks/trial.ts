@@ -17,7 +17,7 @@ import { merged, type Findings } from '../../preflight/findings.js';
 import { offerSettings } from '../shared/node-commands.js';
 import { activeEngines, firstServerId } from '../../access/engines.js';
 import { volumeDirectory } from '../../access/image/paths.js';
-import { ofTemporaryNode, runIn } from '../../access/image/client.js';
+import { ofNode, ofTemporaryNode, runIn } from '../../access/image/client.js';
 import { postgresCommands } from '../../access/ask-server.js';
 import { endsOf } from '../machines/try-ports.js';
 import { tryOnce } from '../shared/try-once.js';
@@ -83,8 +83,10 @@ export async function tryStore(cluster: HookCluster, { docker, report }: Tools, 
   const failure = failures.find((one) => one !== undefined);
   if (failure !== undefined) {
     if (!isKept) return failure;
+    // if anything else can write to the store, it is not down, and what the deploy brings is at fault
     const ofNewMachine = await failureOfNewMachine(cluster, docker, failures);
     if (ofNewMachine !== undefined) return ofNewMachine;
+    if (!failures.includes(undefined) && (await worksInFormerImage(cluster, lines, docker))) return failure;
     report.note(
       `warning: the deploy goes on, because it changes neither the backup store nor its keys, but it could not confirm that backups work: ${[...failure.refusals, ...failure.unanswered].join('; ')}`,
     );
@@ -102,19 +104,25 @@ export async function tryStore(cluster: HookCluster, { docker, report }: Tools, 
   return merged();
 }
 
-/** Whether the servers have the declared store and its keys. backups.json proves nothing, because it outlives its cluster. */
+/** Whether the servers have the declared store, keys and recipients. backups.json proves nothing, because it outlives its cluster. */
 async function keepsStore({ prefix, backup }: HookCluster, docker: Docker, followed?: Archive): Promise<boolean> {
+  const deployed = (await ifMajority(readServerRecords(prefix, docker)))?.get(declarationRecord)?.cluster.backup;
   // a standby cluster writes no backups yet, and tries new keys when it sends them
-  if (followed !== undefined) {
-    const deployed = (await ifMajority(readServerRecords(prefix, docker)))?.get(declarationRecord)?.cluster.backup;
-    return deployed !== undefined && isDeepStrictEqual(deployed.s3, backup?.s3);
-  }
+  if (followed !== undefined) return deployed !== undefined && isDeepStrictEqual(deployed.s3, backup?.s3);
+  // other recipients need a sealed key in the store, and fewer of them a new archive
+  if (deployed !== undefined && !isDeepStrictEqual(deployed.recipients, backup?.recipients)) return false;
   const inUse = await ifMajority(findArchiveOfServers({ prefix, docker }));
   if (inUse === undefined) return false;
   return backup?.s3 === undefined ? inUse.s3 === undefined : keepsItsBucket(inUse, backup.s3);
 }
 
-/** If another machine can write to the store, the store is not down, and a new machine that cannot is unfit. */
+async function worksInFormerImage({ prefix, server }: HookCluster, lines: readonly string[], docker: Docker) {
+  const { containers } = await docker.objects(prefix);
+  const former = containers.find(({ status, image }) => status === 'running' && image !== server.image);
+  const options = { input: lines.join('\n'), deadline: storeLimits.inUse };
+  return former !== undefined && (await runIn(docker, former.container, ofNode('try-backups'), options)).ok;
+}
+
 async function failureOfNewMachine(
   cluster: HookCluster,
   docker: Docker,

@@ -5,7 +5,7 @@ import type { InputOf } from '../../../cluster/hooks.js';
 import { isOutOfReach } from '../../../cluster/roll-order.js';
 import { variablesIn } from '../../../cluster/settings/traces.js';
 import type { Container } from '../../access/docker.js';
-import type { ClusterView, NodeView } from '../../access/view.js';
+import { primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 /** What is known when a server's hook runs. */
 export interface Situation {
@@ -35,12 +35,14 @@ export function whyRollingIsDone(
 }
 
 /**
- * Whether the first deploy has stopped before every server had its data. Only Join can complete such a group, and it
- * comes after the roll, so a roll must not wait for that group to be healthy.
+ * Whether the first deploy has stopped before a majority had its data. Only Join can complete such a group, and it comes
+ * after the roll, so a roll must not wait for that group to be healthy. A token alone does not show this: a major upgrade
+ * and a promotion hand out tokens too.
  */
 export function isHalfFormed(view: ClusterView | undefined): boolean {
-  const waits = ({ entryPoint }: NodeView) => entryPoint?.asked === true && entryPoint.state.formation === 'token';
-  return view?.nodes.some(waits) === true;
+  const waits = ({ entryPoint }: NodeView) =>
+    entryPoint?.asked === true && entryPoint.state.formation === 'token' && entryPoint.state.data === 'none';
+  return view !== undefined && primaryOf(view) === undefined && view.nodes.some(waits);
 }
 
 /** `declared` with the port on which the server listens. Roll refuses another raftPort only if it knows that. */

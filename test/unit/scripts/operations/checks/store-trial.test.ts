@@ -1,16 +1,25 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { HookCluster } from '../../../../../cluster/hook-input.js';
+import type { Container } from '../../../../../scripts/access/docker.js';
 import { openEngines } from '../../../../../scripts/access/engines.js';
 import { tryStore } from '../../../../../scripts/operations/checks/trial.js';
 import { openArchive, type Archive } from '../../../../../scripts/state/archives.js';
-import { fakeDocker, fakeEngine, ok, silentReport } from '../../fakes.js';
+import { container, fakeDocker, fakeEngine, ok, silentReport } from '../../fakes.js';
 import { declared, newHome } from '../tls/world.js';
 
-const servers = vi.hoisted(() => ({ archive: undefined as Archive | undefined }));
+const servers = vi.hoisted(() => ({
+  archive: undefined as Archive | undefined,
+  backup: undefined as object | undefined,
+}));
 
 vi.mock('../../../../../scripts/operations/backups/archive-record.js', () => ({
   findArchiveOfServers: async () => Promise.resolve(servers.archive),
   pullArchives: async () => Promise.resolve({ silent: [] }),
+}));
+
+vi.mock('../../../../../scripts/access/server-records.js', async (original) => ({
+  ...(await original<object>()),
+  readServerRecords: async () => Promise.resolve({ get: () => ({ cluster: { backup: servers.backup } }) }),
 }));
 
 const s3 = { bucket: 'backups', endpoint: 'store.example.org', region: 'here', path: '/team' };
@@ -19,7 +28,7 @@ const cluster = declared({ backup });
 
 beforeEach(() => {
   newHome();
-  servers.archive = undefined;
+  Object.assign(servers, { archive: undefined, backup: undefined });
   for (const name of ['PGRAFT_S3_KEY', 'PGRAFT_S3_SECRET']) vi.stubEnv(name, 'k');
 });
 
@@ -29,16 +38,24 @@ interface Given {
   readonly isRestored?: boolean;
   readonly followed?: Archive;
   readonly declaring?: HookCluster;
+  /** Every command works in them. */
+  readonly running?: readonly Container[];
 }
 
-async function tried({ failing = 'try-recovery', isRestored = false, followed, declaring = cluster }: Given = {}) {
+async function tried({
+  failing = 'try-recovery',
+  isRestored = false,
+  followed,
+  declaring = cluster,
+  running = [],
+}: Given = {}) {
   const notes: string[] = [];
   const engine = fakeEngine((args) => {
     if (args.includes(failing)) return { exitCode: 1, stderr: 'pgraft-node: refused' };
     if (args.join(' ').includes('main.restored')) return { exitCode: isRestored ? 0 : 1 };
     return { stdout: 'pgraft-primary-data\npgraft-backups' };
   });
-  const docker = { ...fakeDocker([], () => ok()), ...openEngines(engine) };
+  const docker = { ...fakeDocker(running, () => ok()), ...openEngines(engine) };
   const report = { ...silentReport(), note: (line: string) => notes.push(line) };
   const { refusals } = await tryStore(declaring, { docker, report }, followed);
   return { refusals, notes };
@@ -86,6 +103,18 @@ describe('a store that takes no file', () => {
     expect(await tried({ failing, declaring })).toEqual(refused);
     servers.archive = { name: 'pgraft-20260101-000000', encryption: 'key' };
     expect(await tried({ failing, declaring })).toEqual(warned);
+  });
+
+  it('stops the deploy of an image that cannot use the store, although the present image can', async () => {
+    servers.archive = openArchive(cluster.prefix, backup).archive;
+    expect(await tried({ failing, running: [container(1, { image: 'former' })] })).toEqual(refused);
+    expect(await tried({ failing, running: [container(1, { image: cluster.server.image })] })).toEqual(warned);
+  });
+
+  it('stops the deploy that removes a recipient, which would begin a new archive', async () => {
+    servers.archive = openArchive(cluster.prefix, backup).archive;
+    servers.backup = { ...backup, recipients: ['age1former'] };
+    expect(await tried({ failing })).toEqual(refused);
   });
 
   it('stops a first deploy, although this directory knows the bucket from an earlier cluster', async () => {

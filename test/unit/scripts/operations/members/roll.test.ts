@@ -137,9 +137,18 @@ describe('prepareReplacement', () => {
   it('takes no lock and waits for no health while the first deploy has left servers without data', async () => {
     const group = new FakeGroup(3);
     for (const id of [2, 3]) Object.assign(group.server(id), { hasData: false, hasToken: true });
+    group.leader = 0;
     const lock = fakeLock();
     for (const id of [1, 2, 3]) await rolling(group, id, { lock }).work();
     expect([lock.log, group.done]).toEqual([[], []]);
+  });
+
+  it('takes the lock beside a primary, although a server has a token', async () => {
+    const group = new FakeGroup(3);
+    Object.assign(group.server(3), { hasData: false, hasToken: true });
+    const lock = fakeLock();
+    await rolling(group, 3, { lock }).work();
+    expect(lock.log).toEqual(['take 3']);
   });
 
   it('serializes three parallel hooks, with the primary last and after a switchover', async () => {
