@@ -203,9 +203,9 @@ export interface ServerEndpoint {
 export type OnUnknown = (id: number, problem: string) => void;
 
 /** Runs `read` on all servers in parallel, and omits those where it fails. */
-export async function readEach<T>(
-  servers: readonly ServerEndpoint[],
-  read: (server: ServerEndpoint) => Promise<T>,
+export async function readEach<S extends ServerEndpoint, T>(
+  servers: readonly S[],
+  read: (server: S) => Promise<T>,
   onUnknown?: OnUnknown,
 ): Promise<T[]> {
   const results = await Promise.allSettled(servers.map(read));

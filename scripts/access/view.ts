@@ -297,9 +297,9 @@ export function primaryOf(view: ClusterView): NodeView | undefined {
 }
 
 /** The servers whose PostgreSQL can be queried. */
-export function answeringServers({ nodes }: ClusterView): { readonly id: number; readonly endpoint: Endpoint }[] {
-  return nodes.flatMap(({ id, endpoint, postgres }) =>
-    endpoint !== undefined && postgres.accepting ? [{ id, endpoint }] : [],
+export function answeringServers({ nodes }: Pick<ClusterView, 'nodes'>) {
+  return nodes.flatMap(({ id, container, endpoint, postgres }) =>
+    endpoint !== undefined && postgres.accepting ? [{ id, container, endpoint }] : [],
   );
 }
 

@@ -5,6 +5,7 @@ import type { Engine } from '../access/engine.js';
 import { imageKinds, imagesOn, imageUsers, type RunningImage } from '../access/running-images.js';
 import type { ImageAge } from '../access/view-details.js';
 import type { ClusterView } from '../access/view.js';
+import { unless } from '../lib/errors.js';
 
 const day = 86_400_000;
 
@@ -15,7 +16,7 @@ const installs = /\bapt-get\b.* (install|dist-upgrade) /;
 export async function readImageAges(prefix: string, engines: readonly Engine[], now = Date.now()): Promise<ImageAge[]> {
   const ageOf = async (running: RunningImage): Promise<ImageAge> => {
     const { kind, image, engine } = running;
-    const time = await installationOf(running).catch(ifUnreachable(undefined));
+    const time = await unless(UnreachableError, installationOf(running));
     return {
       kind,
       image,
@@ -24,8 +25,8 @@ export async function readImageAges(prefix: string, engines: readonly Engine[], 
       days: time === undefined ? null : Math.max(0, Math.floor((now - time) / day)),
     };
   };
-  const images = await Promise.all(engines.map(async (engine) => imagesOn(engine, prefix).catch(ifUnreachable([]))));
-  return Promise.all(images.flat().map(ageOf));
+  const images = await Promise.all(engines.map(async (engine) => unless(UnreachableError, imagesOn(engine, prefix))));
+  return Promise.all(images.flatMap((some) => some ?? []).map(ageOf));
 }
 
 /** The image's own time would mislead: an image that is built today may have its packages from Docker's cache. */
@@ -33,13 +34,6 @@ async function installationOf({ image, engine }: RunningImage): Promise<number |
   const steps = await engine.imageHistory(image);
   const time = steps.findLast(({ command }) => installs.test(command))?.time ?? NaN;
   return Number.isNaN(time) ? undefined : time;
-}
-
-function ifUnreachable<T>(value: T): (error: unknown) => T {
-  return (error) => {
-    if (error instanceof UnreachableError) return value;
-    throw error;
-  };
 }
 
 /** Names the oldest image of each kind. Pure. */

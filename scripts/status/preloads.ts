@@ -5,11 +5,10 @@
 import * as z from 'zod';
 import type { Docker } from '../access/docker.js';
 import { isUnanswered } from '../access/docker-errors.js';
-import { sessionOptions, type OnUnknown, type Sql } from '../access/sql.js';
-import type { ClusterView } from '../access/view.js';
+import { readEach, sessionOptions, type OnUnknown, type Sql } from '../access/sql.js';
+import { answeringServers, type ClusterView } from '../access/view.js';
 import { runIn } from '../access/image/client.js';
 import { postgresCommands } from '../access/ask-server.js';
-import { messageOf } from '../lib/errors.js';
 
 /** ALTER ROLE ALL overrides the configuration files. pg_settings would show the override of our session. */
 const query = `
@@ -31,9 +30,9 @@ export async function readPreloadProblems(
   onUnknown: OnUnknown,
 ): Promise<string[]> {
   const inUse = nodes.filter(({ container }) => poolers.some(({ to }) => to.includes(container)));
-  const problems = inUse.map(async ({ id, container, endpoint, postgres }) => {
-    if (endpoint === undefined || !postgres.accepting) return [];
-    try {
+  const problems = await readEach(
+    answeringServers({ nodes: inUse }),
+    async ({ container, endpoint }) => {
       const set = defaults.parse(await sql.query(endpoint, query, { deadline })).filter(({ value }) => value !== '');
       if (set.length === 0) return [];
       const options = set.map(({ name, value }) => `-c ${name}=${value.replaceAll(/[\s\\]/g, '\\$&')}`);
@@ -44,10 +43,8 @@ export async function readPreloadProblems(
       const settings = set.map(({ name, value }) => `${name} = '${value}'`).join(' and ');
       const fix = 'correct the setting, which is for all roles, or install the library';
       return ok ? [] : [`${container}: a login with ${settings} fails: ${problem}; ${fix}`];
-    } catch (error) {
-      onUnknown(id, messageOf(error));
-      return [];
-    }
-  });
-  return (await Promise.all(problems)).flat();
+    },
+    onUnknown,
+  );
+  return problems.flat();
 }
