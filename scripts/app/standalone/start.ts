@@ -108,7 +108,7 @@ async function deployStandalone(
   const askServers = async () => {
     await refreshSecrets(docker, prefix);
     await expectMarkedMayGo(settings, docker);
-    if (isReviewed) pendingReview();
+    if (isReviewed) await pendingReview().anticipated;
   };
   // these run while Terraform plans, and must not outlast the locks
   let checks: Promise<unknown> = Promise.resolve();

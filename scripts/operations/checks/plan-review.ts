@@ -72,6 +72,8 @@ export interface StandalonePlan {
 export interface PendingReview {
   /** Whether every engine answers that a deploy needs. */
   readonly hasDocker: () => Promise<boolean>;
+  /** Resolves when the work that needs no plan has ended, such as the trial of the settings. It never rejects. */
+  readonly anticipated: Promise<unknown>;
   readonly review: (plan: StandalonePlan) => Promise<Review>;
   /** For the Terraform that applies the plan after its review. */
   readonly hookVariables: () => Record<string, string>;
@@ -88,10 +90,16 @@ export function beginReview(settings: ClusterSettings, given: readonly string[] 
   const inquiry = new Inquiry(settings.prefix, cluster.server.image);
   const situating = readSituation(settings);
   // the same errors surface when the review uses these answers
-  situating.then(async (situation) => hasDocker(situation) && inquiry.anticipate(cluster)).catch(() => undefined);
+  const anticipated = situating
+    .then(async (situation) => hasDocker(situation) && inquiry.anticipate(cluster))
+    .catch(() => undefined);
   return {
     hasDocker: async () => hasDocker(await situating),
-    review: async (plan) => reviewStandalone(settings, plan, { cluster, inquiry, situation: await situating, remarks }),
+    anticipated,
+    async review(plan) {
+      await anticipated;
+      return reviewStandalone(settings, plan, { cluster, inquiry, situation: await situating, remarks });
+    },
     hookVariables: () => hookVariablesAfter([inquiry]),
   };
 }
