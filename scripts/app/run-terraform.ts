@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { relative } from 'node:path';
 import { reportsLoss } from '../../cluster/marker.js';
-import { withCancellation } from '../lib/cancellation.js';
+import { catchingSignals } from '../lib/cancellation.js';
 import { outliveOutput } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
@@ -49,7 +49,7 @@ async function stoppingGracefully(
   start: () => Promise<Ended> & { readonly child: ChildProcess | undefined },
 ): Promise<Ended> {
   outliveOutput();
-  return withCancellation(async ({ end, insist }) => {
+  return catchingSignals(async ({ end, insist }) => {
     const running = start();
     for (const request of [end, insist]) request.addEventListener('abort', () => running.child?.kill('SIGINT'));
     const output = await running;

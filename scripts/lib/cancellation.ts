@@ -26,13 +26,23 @@ export const noCancellation: Cancellation = { end: new AbortController().signal,
 
 let cancellable = 0;
 
-/** Whether withCancellation() is under way, so that Ctrl-C does not end this process. */
+/** Whether withCancellation() is under way. Its work counts on Ctrl-C to end the requests that it waits for. */
 export function isCancellable(): boolean {
   return cancellable > 0;
 }
 
 /** Run `work` with termination signals turned into a Cancellation. */
-export async function withCancellation<T>(
+export async function withCancellation<T>(...call: Parameters<typeof catchingSignals<T>>): Promise<T> {
+  cancellable += 1;
+  try {
+    return await catchingSignals(...call);
+  } finally {
+    cancellable -= 1;
+  }
+}
+
+/** withCancellation() for work that sends no request itself, so that the requests beside it keep the Engine API. */
+export async function catchingSignals<T>(
   work: (cancellation: Cancellation) => Promise<T>,
   source: SignalSource = process,
   now = () => performance.now(),
@@ -47,11 +57,9 @@ export async function withCancellation<T>(
     } else if (now() - first >= duplicateWindow) insist.abort(new InterruptedError(name, 'interrupted'));
   };
   for (const name of stopSignals) source.on(name, listener);
-  cancellable += 1;
   try {
     return await work({ end: end.signal, insist: insist.signal });
   } finally {
-    cancellable -= 1;
     for (const name of stopSignals) source.off(name, listener);
   }
 }

@@ -9,6 +9,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { UnreachableError } from '../../../../scripts/access/docker-errors.js';
 import { Engine } from '../../../../scripts/access/engine.js';
 import type { RunOptions, Transport } from '../../../../scripts/access/transport.js';
+import { runTerraform } from '../../../../scripts/app/run-terraform.js';
 import { withCancellation } from '../../../../scripts/lib/cancellation.js';
 
 const upgraded = 'HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n';
@@ -103,6 +104,13 @@ describe('a query', () => {
     const signals = { on: vi.fn(), off: vi.fn() };
     await expect(withCancellation(async () => engine.volumeNames({}), signals)).rejects.toThrow(UnreachableError);
     expect(await engine.volumeNames({})).toEqual(['data']);
+  });
+
+  it('is sent to the engine while Terraform plans', async () => {
+    const stack = { name: 'cluster', directory, clusters: [], warnings: [] };
+    const planning = runTerraform(['plan'], { terraform: 'true', stack, env: process.env, stopsGracefully: true });
+    const [names] = await Promise.all([engine.volumeNames({}), planning]);
+    expect(names).toEqual(['data']);
   });
 });
 
