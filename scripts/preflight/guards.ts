@@ -159,6 +159,14 @@ export async function findUnmanaged(prefix: string, docker: Engines): Promise<Na
   return unmanagedAmong(await listObjects(docker), prefix);
 }
 
+/** The unmanaged objects of a machine that has no network of the state. A machine that was given up may have kept them. */
+export async function findUnproven(prefix: string, docker: Engines): Promise<NamedObject[]> {
+  const objects = (await listObjects(docker)).filter(({ cluster }) => cluster === prefix);
+  const unmanaged = await unmanagedAmong(objects, prefix);
+  const networks = objects.filter((one) => one.kind === 'network' && !unmanaged.includes(one));
+  return unmanaged.filter(({ machine }) => !networks.some((network) => network.machine?.id === machine?.id));
+}
+
 async function unmanagedAmong(objects: readonly NamedObject[], prefix: string): Promise<NamedObject[]> {
   const deployed = await deployedIds(statePath(projectDirectory, prefix));
   return objects.filter(({ cluster, id }) => cluster === prefix && !deployed.has(id));

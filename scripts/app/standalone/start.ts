@@ -31,7 +31,7 @@ import { rebuildDeployedImage } from '../../operations/machines/build-image.js';
 import { reconcileAll } from '../../operations/reconcile/reconcile.js';
 import type { Review } from '../../plan/review.js';
 import { findShortages } from '../../preflight/capacity.js';
-import { findObstacles, findUnmanaged } from '../../preflight/guards.js';
+import { findObstacles, findUnmanaged, findUnproven } from '../../preflight/guards.js';
 import { isDeployUnfinished, isNewAttempt, readLocalRecord } from '../../state/deploy-record.js';
 import { deploy } from '../deploy.js';
 import type { SavedPlan } from '../saved-plan.js';
@@ -100,9 +100,7 @@ async function deployStandalone(
     const objects = await docker.objects(prefix);
     // a port that is taken would fail their start in Docker's words
     if (hasStopped(objects)) await checkRoom();
-    // nothing proves yet that these are this cluster's, and not what a machine that was given up has kept
-    const unproven = lags ? await findUnmanaged(prefix, docker) : [];
-    await startStopped(objects, docker, report, unproven);
+    await startStopped(objects, docker, report, lags ? await findUnproven(prefix, docker) : []);
     await rebuildDeployedImage(cluster, { docker, report });
   };
   const askServers = async () => {
@@ -199,9 +197,9 @@ async function preflight({ settings, lags }: Pick<CaughtUp, 'settings' | 'lags'>
   await report.step('ports and names are free, memory and disk suffice', async () => {
     // after a killed first deploy the Guard hook cleans up, under Terraform's lock
     const sweepComes = isNewAttempt(prefix);
-    // nothing proves that a new machine's network is this state's, so it cannot be added to the state
+    // nothing proves that what a new machine has is this state's, so the repair of the state leaves it over
     if (isDeployUnfinished(prefix) && !sweepComes)
-      await removeLeftovers(await findUnmanaged(prefix, docker), ['network'], docker);
+      await removeLeftovers(await findUnmanaged(prefix, docker), lags ? ['network'] : ['container', 'network'], docker);
     const [, ...found] = await Promise.all([
       findTerraform($),
       findObstacles(topology, docker, { sweepComes: sweepComes || lags }),
