@@ -33,7 +33,8 @@ export function tlsIn(seen: Observation<'tls'>, servers?: readonly string[]): Fo
   return tlsOf(seen.prefix, answersIn(seen, 'tls', servers), seen.objects.machines !== undefined);
 }
 
-function tlsOf(prefix: string, parts: readonly ContainerAnswer[], hasHosts: boolean): FoundTls {
+/** tlsIn() for the answers of askEach(). */
+export function tlsOf(prefix: string, parts: readonly ContainerAnswer[], hasHosts: boolean): FoundTls {
   const answers = parts.map(answerOf);
   const given = answers.filter((answer) => typeof answer === 'object');
   const silent = given.flatMap((answer) => ('silent' in answer ? answer.silent : []));

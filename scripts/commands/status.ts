@@ -1,8 +1,8 @@
 /** npm run status: shows the servers, the leader and the lag. Exit status: 0 healthy, 1 unhealthy, 2 no cluster. */
 import { loadSettings } from '../../cluster/settings/load.js';
+import { openEngines } from '../access/engines.js';
 import { openCommand } from '../lib/command-line.js';
 import { projectDirectory } from '../lib/paths.js';
-import { printStatus, watchStatus } from '../status/show-status.js';
 
 interface Options {
   readonly json?: boolean;
@@ -22,5 +22,8 @@ export async function run(): Promise<number> {
   if (json && watch) command.error('error: --json and --watch exclude each other; give one of them');
   if (json && short) command.error('error: --json and --short exclude each other; give one of them');
   const settings = loadSettings(projectDirectory);
+  // The SSH logins go on while the rest of the program loads. The reading reports one that has failed.
+  for (const engine of openEngines().engines) engine.open().catch(() => undefined);
+  const { printStatus, watchStatus } = await import('../status/show-status.js');
   return watch ? watchStatus(settings, { short }) : printStatus(settings, { json, short });
 }

@@ -5,8 +5,9 @@ import { certificatesIn, dayOf, dueAt, firstIn, pathToRoot, validityOf } from '.
 import { messageOf } from '../lib/errors.js';
 import { isInForce, trustedBy, type TlsState } from '../state/tls-state.js';
 import type { ClusterObjects, Docker } from '../access/docker.js';
+import { askEach, type ContainerAnswer } from '../access/observation.js';
 import { servedCertificate } from '../access/served-certificate.js';
-import { findTls, mayHaveTls } from '../access/server-tls.js';
+import { mayHaveTls, tlsOf } from '../access/server-tls.js';
 import { acceptsPlaintext } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';
 import type { TlsView, Deviation } from '../access/view-details.js';
@@ -14,21 +15,27 @@ import type { TlsView, Deviation } from '../access/view-details.js';
 /** Milliseconds for each step. */
 const deadline = 5_000;
 
-/** Undefined without TLS. @param others readers that count the clients, and so have to end before this connects */
+/** A cluster with hosts always has TLS, so its servers are asked without waiting for their PostgreSQL. */
+export async function askTlsOnHosts(docker: Docker, { containers }: ClusterObjects) {
+  const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
+  return docker.machines && askEach(docker, running, 'tls', { deadline });
+}
+
+/** Undefined without TLS. @param given by askTlsOnHosts() */
 export async function readTlsView(
   docker: Docker,
   { poolers = [] }: Pick<ClusterObjects, 'poolers'>,
   view: ClusterView,
-  others?: Promise<unknown>,
+  given?: readonly ContainerAnswer[],
 ): Promise<TlsView | undefined> {
   const servers = view.nodes.filter(({ postgres }) => postgres.accepting);
   const endpoints = servers.flatMap(({ endpoint }) => endpoint ?? []);
-  // mayHaveTls() connects only without hosts
-  if (docker.machines === undefined) await others;
   if (!(await mayHaveTls(view.prefix, docker, endpoints))) return undefined;
-  const { state } = await findTls(view.prefix, docker, { servers: servers.map((one) => one.container), deadline });
+  const names = servers.map(({ container }) => container);
+  const answers =
+    given?.filter(({ container }) => names.includes(container)) ?? (await askEach(docker, names, 'tls', { deadline }));
+  const { state } = tlsOf(view.prefix, answers, docker.machines !== undefined);
   if (!isInForce(state)) return undefined;
-  await others;
   // one that does not work is reported as that
   const works = (name: string) => view.poolers?.some((one) => one.container === name && one.to.length > 0) === true;
   const asked = [

@@ -6,7 +6,7 @@ import { readVerification } from '../access/verification-record.js';
 import { readAccessProblems } from './access.js';
 import { readArchitecture } from './architecture.js';
 import { readBackups } from './backups.js';
-import { readTlsView } from './certificates.js';
+import { askTlsOnHosts, readTlsView } from './certificates.js';
 import { databaseReaders } from './databases.js';
 import { readMissing } from './dependencies.js';
 import { diskSentences, readMissingDisks } from './disks.js';
@@ -14,7 +14,7 @@ import { problemsOf } from './health.js';
 import { readHeartbeat } from './heartbeat.js';
 import { readIdleBackup } from './idle-backup.js';
 import { readProtection, type Protection } from '../access/protection.js';
-import { answering, answeringObjects, type ClusterObjects, type Docker } from '../access/docker.js';
+import { answering, answeringObjects, type ClusterObjects } from '../access/docker.js';
 import { joining } from '../access/joint-query.js';
 import type { Live } from '../access/open.js';
 import { readLostServers } from './lost-servers.js';
@@ -69,10 +69,12 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
 /** All that Docker, the servers and their companions tell. */
 async function readServices(live: Live): Promise<ClusterView | undefined> {
   const { prefix, docker } = live;
-  const [objects, { holders }] = await readEngines(prefix, docker);
-  const [cluster, quickly] = await Promise.all([
+  const objects = await answeringObjects(prefix, docker);
+  const [cluster, quickly, { holders }, tlsAnswers] = await Promise.all([
     readCluster(live, { objects, askWorker: true }),
     readPoolers(docker, objects, poolersDeadlines.usual),
+    readProtection(prefix, answering(docker, objects)),
+    askTlsOnHosts(docker, objects),
   ]);
   if (cluster === undefined) return undefined;
   const isPassive = standbyOf(cluster) !== undefined;
@@ -82,14 +84,11 @@ async function readServices(live: Live): Promise<ClusterView | undefined> {
   const poolers = isPassive ? undefined : read && (await confirmUnreached(live, cluster, read));
   // the poolers and the exporter need a primary, which makes their logins
   const view = isPassive ? await withRecordsIfFollowing(docker, cluster) : { ...cluster, poolers };
-  const others = Promise.all([
+  const [exporters, lostServers, details, tls] = await Promise.all([
     readExporters(docker, isPassive ? {} : objects, view),
     readLostServers(docker, objects, view),
     readDetails(live, view, { ...objects, holders }),
-  ]);
-  const [[exporters, lostServers, details], tls] = await Promise.all([
-    others,
-    readTlsView(docker, objects, view, others),
+    readTlsView(docker, objects, view, tlsAnswers),
   ]);
   const unchecked = [...(view.unchecked ?? []), ...(details.unchecked ?? [])];
   return { ...view, ...exporters, ...(lostServers.length > 0 && { lostServers }), ...details, unchecked, tls };
@@ -106,12 +105,6 @@ function sparingBusy(sql: Sql, { nodes }: ClusterView): Sql {
       return sql.query(endpoint, ...question);
     },
   };
-}
-
-async function readEngines(prefix: string, docker: Docker): Promise<[ClusterObjects, Protection]> {
-  if (docker.machines === undefined) return Promise.all([docker.objects(prefix), readProtection(prefix, docker)]);
-  const objects = await answeringObjects(prefix, docker);
-  return [objects, await readProtection(prefix, answering(docker, objects))];
 }
 
 /** All at once, so that a server gets one statement for them, and more only for its backups and logical slots. */

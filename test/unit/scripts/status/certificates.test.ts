@@ -10,7 +10,7 @@ import { problemsOf } from '../../../../scripts/status/health.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { statusPage } from '../../../../scripts/status/status-page.js';
 import { companyCertificate, issued, writeIdentity } from '../../../support/certificates.js';
-import { fakeDocker, healthyView, ok } from '../fakes.js';
+import { fakeDocker, healthyView, ok, withNode } from '../fakes.js';
 import { newHome } from '../operations/tls/world.js';
 import { playPostgres } from '../played-postgres.js';
 
@@ -67,6 +67,20 @@ describe('the status', () => {
     const broken = { ...own, key: '', certificate: '' };
     const { problems } = await status(own, [broken, broken, broken]);
     expect(problems).toEqual([expect.stringContaining('expired on')]);
+  });
+
+  it('takes the stage only from the servers that accept connections, although all were asked', async () => {
+    const own = await endingIn(700);
+    const { endpoint } = await playPostgres(own);
+    const view = withNode(withNode(healthyView(2), 1, { endpoint }), 2, {
+      postgres: { accepting: false, problem: 'it is starting' },
+    });
+    const given = view.nodes.map(({ id, container }) => {
+      const stdout = serverLines({ ...own, links: 'require', clients: id === 1 ? 'require' : 'allow' });
+      return { container, known: true as const, cause: '', ...ok(stdout) };
+    });
+    const docker = { ...fakeDocker([], () => ok()), ...openEngines(localEngine()) };
+    expect(await readTlsView(docker, {}, view, given)).toMatchObject({ required: true, deviations: [] });
   });
 
   it('warns of the CA too', async () => {
