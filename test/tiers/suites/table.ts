@@ -174,7 +174,7 @@ export const suites: readonly Suite[] = [
   { name: 'interrupted-deploys', tests: inside('faults', 'interruption/campaign interruption/docker kills') },
   { name: 'interrupted-operations', tests: inside('faults/interruption', 'at-once docker-operations operations') },
   { name: 'hosts', tests: inside('hosts', 'encryption move operate restore-database returned rig roles') },
-  { name: 'dead-machines', tests: inside('hosts', 'dead-machines zones') },
+  { name: 'dead-machines', tests: inside('hosts', 'dead-machines store-hangs zones') },
   { name: 'company', tests: ['hosts/company'] },
   {
     name: 'site-faults',
