@@ -1,6 +1,6 @@
 /** Tells a user's own CDKTF app from the standalone stack. The launcher asks before the settings can be loaded. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { isInstalled } from './directories.mjs';
 
 /** @param {unknown} app the value of that key in cdktf.json */
@@ -19,4 +19,16 @@ export function hasOwnApp(root) {
   } catch {
     return false;
   }
+}
+
+/**
+ * The nearest directory with a cdktf.json, from `directory` upwards, if that file names a user's own app.
+ *
+ * @param {string} directory
+ * @returns {string | undefined}
+ */
+export function enclosingApp(directory) {
+  const here = resolve(directory);
+  if (existsSync(join(here, 'cdktf.json'))) return hasOwnApp(here) ? here : undefined;
+  return dirname(here) === here ? undefined : enclosingApp(dirname(here));
 }

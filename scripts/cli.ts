@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { expectCommand, type commands } from '../base/commands.mjs';
 import { projectDirectory } from '../base/directories.mjs';
-import { hasOwnApp } from '../base/own-app.mjs';
+import { enclosingApp, hasOwnApp } from '../base/own-app.mjs';
 import { programVersion } from '../base/version.mjs';
 import { readClusterFlags, usage } from './lib/cluster-flags.mjs';
 import { optionsKeptByNpm } from './lib/command-line.js';
@@ -46,16 +46,19 @@ const subcommands: Readonly<Record<keyof typeof commands | 'demote', () => Promi
   demote: async () => import('./commands/demote.js'),
 };
 
-/** `init` writes the user's app, and `plan`, `deploy` and `adopt` are about a whole stack of it. */
-const findingNoCluster = ['init', 'plan', 'deploy', 'adopt'];
+/** These are about a whole stack of the user's app. */
+const findingNoCluster = ['plan', 'deploy', 'adopt'];
 const onlyStandalone = ['destroy', '--destroy', '--init'];
 
 /** In the directory of an app, a command acts on that app's cluster, unless PGRAFT_PREFIX names another one. */
 async function findClusterFor(command: string): Promise<void> {
-  if (findingNoCluster.includes(command) || !hasOwnApp(projectDirectory)) return;
-  const { expectStandalone, findCluster } = await import('./app/find-cluster.js');
-  if (onlyStandalone.includes(command)) expectStandalone(command);
-  else await findCluster();
+  const app = enclosingApp(projectDirectory);
+  // `init` writes a new app, also into a folder of another one
+  if (command === 'init' || app === undefined) return;
+  const { expectOwnCluster, expectStandalone, findCluster } = await import('./app/find-cluster.js');
+  if (!hasOwnApp(projectDirectory)) expectOwnCluster(app);
+  else if (onlyStandalone.includes(command)) expectStandalone(command);
+  else if (!findingNoCluster.includes(command)) await findCluster();
 }
 
 const [name = '', ...args] = process.argv.slice(2);

@@ -49,6 +49,15 @@ export function expectStandalone(command: string): void {
   );
 }
 
+/** For a folder inside the directory `app`. @throws UserError unless a cluster is named, or this folder has deployed one */
+export function expectOwnCluster(app: string): void {
+  if (namedPrefix() !== undefined || seemsStandalone(usualPrefix())) return;
+  throw new UserError(
+    `nothing was changed: this is a folder inside the CDKTF app in ${app}; run the command in that directory. ` +
+      'If you mean a standalone cluster, name it with PGRAFT_PREFIX',
+  );
+}
+
 /**
  * Sets those variables of this process that the user would otherwise have to set, and has not.
  *

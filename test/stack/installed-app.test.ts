@@ -100,6 +100,13 @@ describe('an app with staging and production', () => {
     expect(deployed.status).toBe(1);
   });
 
+  it('has no command turn to a standalone cluster in one of its folders', async () => {
+    const { folder, type } = newTeam().checkOut();
+    const { status, stderr } = await type('mkdir lib && cd lib && npx --no-install pgraft-cluster status');
+    expect(stderr).toContain(`this is a folder inside the CDKTF app in ${folder}; run the command in that directory`);
+    expect(status).toBe(1);
+  });
+
   it('fails if one stack cannot be planned, and still has the review of the other', async () => {
     const team = newTeam();
     await team.post('shop-production', 'no state');
