@@ -153,7 +153,7 @@ function hasStopped(objects: ClusterObjects): boolean {
 }
 
 /** Like Promise.all(), but it leaves nothing running when it throws. */
-async function allEnded<T extends readonly Promise<unknown>[] | []>(work: T) {
+async function allEnded<A, B>(work: readonly [Promise<A>, Promise<B>]): Promise<[A, B]> {
   await Promise.allSettled(work);
   return Promise.all(work);
 }
