@@ -45,7 +45,7 @@ export const declaration: Work = {
   },
 };
 
-/** The roles of a standby cluster are its source's, and its promotion must lock nobody out. */
+/** The roles of a standby cluster are its source's, and its promotion must not lock any of them out. */
 function removedIn({ site = {}, catalog }: Run, records: ServerRecords): string[] {
   return isPassive(site) ? [] : removedRolesIn(records, catalog);
 }

@@ -17,7 +17,7 @@ export function minorRelease(shared: () => ClusterProject): void {
     });
 
     it('is looked for among the packages of Debian, asked for, and named by the plan', async () => {
-      // an image that nobody has built yet, so that any release is newer
+      // an image that has not been built yet, so that any release is newer
       project.configure({ postgresRelease: '17.1' });
       const asked = await project.npm('update-postgres');
       expect(asked.status, asked.output).toBe(0);
