@@ -135,6 +135,29 @@ describe('another server takes over when', () => {
     expect(await takenOverFrom(primary)).toContain('a process hangs with a lock');
     await ended;
   });
+
+  it('a session is stopped while it holds the lock of the extension, and R17 stops the deposed primary', async () => {
+    const primary = await cluster.primary();
+    const holder = await sessionOn(primary);
+    const pid = (await holder.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')).rows[0]?.pid ?? 0;
+    let ending: string | undefined;
+    holder.query('DO $$ BEGIN LOOP PERFORM pgraft_is_leader(); END LOOP; END $$').catch((error: unknown) => {
+      ending = String(error);
+    });
+    // the consensus worker answers HTTP unless it waits for the lock
+    const ask = `exec 3<>/dev/tcp/127.0.0.1/8008; printf 'GET /primary HTTP/1.0\\r\\n\\r\\n' >&3; read -t 3 <&3`;
+    const stopsWithLock = async () =>
+      primary.exec('bash', '-c', `kill -CONT ${pid}; sleep 0.002; kill -STOP ${pid}; sleep 0.2; ${ask}; echo $?`);
+    await eventually(
+      'the session to be stopped with the lock',
+      stopsWithLock,
+      (code) => Number(code) > 128,
+      deadline,
+      10,
+    );
+    await commits(cluster.others(primary));
+    await eventually('the deposed primary to end its sessions', () => ending, Boolean, promised + watched);
+  });
 });
 
 describe('leadership stays', () => {

@@ -28,6 +28,7 @@
 #include "server/hang_watch.h"
 #include "server/history.h"
 #include "server/identity.h"
+#include "server/last_watch.h"
 #include "server/settings.h"
 #include "server/shared.h"
 
@@ -210,6 +211,7 @@ pgraft_consensus_main(Datum arg)
 	if (uv_loop_init(&loop) != 0)
 		fatal("could not make a libuv loop");
 	make_pool(&loop);
+	pgraft_last_watch_begin();
 	BackgroundWorkerUnblockSignals();
 
 	CurrentResourceOwner = ResourceOwnerCreate(NULL, "pgraft consensus");

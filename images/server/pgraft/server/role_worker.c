@@ -21,6 +21,7 @@
 
 #include "core/server_role.h"
 #include "server/event_queue.h"
+#include "server/last_watch.h"
 #include "server/login_hold.h"
 #include "server/own_wal.h"
 #include "server/removal.h"
@@ -264,6 +265,7 @@ pgraft_role_main(Datum arg)
 
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
+	pgraft_last_watch_begin();
 	BackgroundWorkerUnblockSignals();
 	announce();
 	wait_event = WaitEventExtensionNew("PgraftRoleMain");
