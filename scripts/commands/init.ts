@@ -25,13 +25,17 @@ export const command = openCommand('init')
   .option('--bucket <name>', 'the S3 bucket for the backups, or none to have no backups; --hosts needs it')
   .option('--endpoint <host>', "the host of the bucket's store, such as s3.eu-west-1.amazonaws.com")
   .option('--region <name>', "the bucket's region; by default the one in Amazon's endpoint, or else us-east-1")
+  .option('--certificate <file>', "a PEM file with the store's CA certificate, if that CA is a private one")
   .option('--recipients <list>', 'public age keys that may restore the backups; without it, a key pair is made', list)
   .option(
     '--firewall <list>',
     "also write the machines' firewall, for clients in these networks, as in 10.0.1.0/24",
     list,
   )
-  .option('--backend <url>', "keep Terraform's state in an HTTP backend, at <url>/<name>")
+  .option(
+    '--backend <url>',
+    "keep Terraform's state in s3://<bucket>, in the store of the backups, or in an HTTP backend, at <url>/<name>",
+  )
   .option('--ci <service>', 'also write the workflow for github or gitlab; it needs --hosts and --backend')
   .addHelpText(
     'after',

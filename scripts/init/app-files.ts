@@ -1,6 +1,7 @@
 /** The texts of the app. Tests hold them equal to the blocks of the guide. Pure. */
 import { registryVersion } from '../../base/docker-provider.mjs';
 import { sshTarget, type Machine } from '../../cluster/hosts.js';
+import { s3Store, uriStyleOf } from '../../cluster/settings/backup.js';
 import type { Project } from './values.js';
 
 const lineWidth = 120;
@@ -34,8 +35,11 @@ export function stackOf({ hosts }: Project): string {
 export function mainTs(project: Project): string {
   const isLocal = project.hosts === undefined;
   const isIdTaken = takenIds.includes(project.name);
+  const { backend, certificate } = project;
+  const backends = backend === undefined ? [] : [backend.kind === 's3' ? 'S3Backend' : 'HttpBackend'];
   return [
-    `import { App, ${project.backend === undefined ? '' : 'HttpBackend, '}TerraformStack } from 'cdktf';`,
+    ...(backend?.kind === 's3' && certificate !== undefined ? ["import { resolve } from 'node:path';"] : []),
+    `import { ${['App', ...backends, 'TerraformStack'].join(', ')} } from 'cdktf';`,
     ...(isLocal ? ["import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';"] : []),
     "import { PgraftCluster } from 'pgraft-cluster';",
     '',
@@ -61,11 +65,13 @@ const providerLines = [
   `stack.addOverride('terraform.required_providers.docker.version', '${registryVersion}');`,
 ];
 
-function backendLines({ backend, name }: Project): string[] {
+function backendLines(project: Project): string[] {
+  const { backend, name } = project;
   if (backend === undefined) return [];
+  if (backend.kind === 's3') return bucketBackendLines(backend.bucket, project);
   return [
     '// Terraform takes the login of this backend from TF_HTTP_USERNAME and TF_HTTP_PASSWORD.',
-    `const address = ${literal(`${backend}/${name}`)};`,
+    `const address = ${literal(`${backend.url}/${name}`)};`,
     'new HttpBackend(stack, {',
     '  address,',
     '  lockAddress: `${address}/lock`,',
@@ -73,6 +79,32 @@ function backendLines({ backend, name }: Project): string[] {
     '  unlockAddress: `${address}/lock`,',
     "  unlockMethod: 'DELETE',",
     '});',
+  ];
+}
+
+function bucketBackendLines(bucket: string, { name, endpoint, region, certificate }: Project): string[] {
+  const store = s3Store.parse({ bucket, endpoint, region });
+  return [
+    '// Terraform takes the keys of this bucket from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.',
+    'new S3Backend(stack, {',
+    ...indented([
+      `bucket: ${literal(bucket)},`,
+      `key: ${literal(`${name}.tfstate`)},`,
+      `region: ${literal(store.region)},`,
+      `endpoints: ${objectOf({ s3: `https://${store.endpoint}` })},`,
+      // Terraform runs in the directory of the synthesized stack
+      ...(certificate === undefined ? [] : [`customCaBundle: resolve(${literal(certificate)}),`]),
+      ...(uriStyleOf(store) === 'path' ? ['usePathStyle: true,'] : []),
+      "// Terraform then needs nothing but the store, which need not be Amazon's.",
+      'skipCredentialsValidation: true,',
+      'skipMetadataApiCheck: true,',
+      'skipRegionValidation: true,',
+      'skipRequestingAccountId: true,',
+      'skipS3Checksum: true,',
+    ]),
+    '});',
+    '// The lock needs Terraform 1.10 and a store with conditional writes. CDKTF has no prop for it.',
+    "stack.addOverride('terraform.backend.s3.use_lockfile', true);",
   ];
 }
 
@@ -96,10 +128,10 @@ function hostsLines(machines: readonly Machine[]): string[] {
   return `  ${line}`.length <= lineWidth ? [line] : ['hosts: {', ...indented(entries.map((one) => `${one},`)), '},'];
 }
 
-function backupLines({ bucket, endpoint, region, recipients = [] }: Project): string[] {
+function backupLines({ bucket, endpoint, region, certificate, recipients = [] }: Project): string[] {
   if (bucket === undefined) return [];
   const props = [
-    `s3: ${objectOf({ bucket, endpoint, region })},`,
+    `s3: ${objectOf({ bucket, endpoint, region, certificate })},`,
     `recipients: [${recipients.map(literal).join(', ')}],`,
   ];
   return ['backup: {', ...indented(props), '},'];

@@ -48,7 +48,8 @@ function stepsOf(project: Project, { manager, hasNewPackages, hasKey, isPackageO
   const { hosts, bucket, firewall, backend, ci } = project;
   const variables = [
     ...(bucket === undefined ? [] : ['PGRAFT_S3_KEY', 'PGRAFT_S3_SECRET']),
-    ...(backend === undefined ? [] : ['TF_HTTP_USERNAME', 'TF_HTTP_PASSWORD']),
+    ...(backend?.kind === 'http' ? ['TF_HTTP_USERNAME', 'TF_HTTP_PASSWORD'] : []),
+    ...(backend?.kind === 's3' ? ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'] : []),
   ];
   const ports =
     firewall === undefined

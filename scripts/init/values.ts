@@ -13,6 +13,9 @@ import { cut } from '../lib/command-line.js';
 
 export type Service = 'github' | 'gitlab';
 
+/** Where Terraform keeps the state. A bucket is in the store of the backups. */
+type Backend = { readonly kind: 'http'; readonly url: string } | { readonly kind: 's3'; readonly bucket: string };
+
 /** By the names of their flags. */
 interface AllValues {
   readonly name: string;
@@ -20,10 +23,12 @@ interface AllValues {
   readonly bucket: string;
   readonly endpoint: string;
   readonly region: string;
+  /** The path of the store's CA certificate, from the app's directory. */
+  readonly certificate: string;
   readonly recipients: readonly string[];
   /** The clients' networks. */
   readonly firewall: readonly string[];
-  readonly backend: string;
+  readonly backend: Backend;
   readonly ci: Service;
 }
 
@@ -42,6 +47,7 @@ const readers: { readonly [F in Flag]: (text: string) => AllValues[F] } = {
   bucket: (text) => plainName(s3Store.shape.bucket, text, "the bucket's name alone, such as shop"),
   endpoint: (text) => parsed(s3Store.shape.endpoint, text, () => text),
   region: (text) => plainName(s3Store.shape.region, text, 'a region such as eu-west-1'),
+  certificate: (text) => parsed(s3Store.shape.certificate.unwrap(), text, () => text),
   recipients: (text) => parsed(recipientList, readList(text), ([index]) => readList(text)[Number(index)] ?? text),
   firewall: readNetworks,
   backend: readBackend,
@@ -54,11 +60,12 @@ const needs: Readonly<Partial<Record<Flag, Flags>>> = {
   bucket: { endpoint: 'the host of its store, such as s3.eu-west-1.amazonaws.com' },
   endpoint: { bucket: 'the name of the bucket' },
   region: { bucket: 'the name of the bucket' },
+  certificate: { bucket: 'the name of the bucket' },
   recipients: { bucket: 'the bucket for the backups that these keys may restore' },
   firewall: { hosts: 'the machines that get the firewall' },
   ci: {
     hosts: 'the machines, because a cluster on a CI runner would end with its job',
-    backend: "the URL of a backend for Terraform's state, because a CI runner keeps no file",
+    backend: "a bucket or an HTTP backend for Terraform's state, because a CI runner keeps no file",
   },
 };
 
@@ -92,6 +99,7 @@ export function completed({ name, bucket, ...others }: Values): Project {
       .map(([needed, what]) => `--${flag} needs --${needed}; give it ${what}`),
   );
   mistakes.push(...endpointMistakes(values).map((cause) => `--endpoint ${cause}`));
+  mistakes.push(...backendMistakes(values).map((cause) => `--backend ${cause}`));
   if (values.hosts !== undefined && bucket === undefined)
     mistakes.push(
       `--hosts needs --bucket; give it the S3 bucket for the backups, or write --bucket ${noBucket} if the data needs no backups`,
@@ -113,6 +121,21 @@ export function endpointMistakes({ bucket, endpoint = '' }: Values): string[] {
   const isOfBucket = first.toLowerCase() === bucket?.toLowerCase() && !/^s3$/i.test(first) && publicStore.test(store);
   if (!isOfBucket && !/^s3[.-].*amazonaws\.com/i.test(store)) return [];
   return [mistake(endpoint, `the host of the bucket ${first}, not that of its store; write ${store}`)];
+}
+
+function backendMistakes({ backend, bucket }: Values): string[] {
+  if (backend?.kind !== 's3') return [];
+  const text = `s3://${backend.bucket}`;
+  if (bucket === undefined)
+    return [
+      mistake(
+        text,
+        'a bucket in the store of the backups, and there are no backups; add --bucket, or choose an HTTP backend',
+      ),
+    ];
+  if (backend.bucket.toLowerCase() !== bucket.toLowerCase()) return [];
+  const cause = "the bucket of the backups, which the state's keys must not reach, because pull requests get such keys";
+  return [mistake(text, `${cause}; give the state a bucket of its own, such as ${text}-state`)];
 }
 
 /** Amazon refuses a request that is signed for another region than that of its endpoint. */
@@ -155,16 +178,23 @@ function readNetworks(text: string): readonly string[] {
   return normalized(ranges);
 }
 
-function readBackend(text: string): string {
+function readBackend(text: string): Backend {
+  const isBucket = /^s3:/i.test(text);
   // it may have a password or a token, so the message does not repeat it
   if (/[@?#]/.test(text))
     throw new SettingsError([
       'has a login, a query or a fragment, and main.ts must have no secret; ' +
-        'write the URL without it, and give the login in TF_HTTP_USERNAME and TF_HTTP_PASSWORD',
+        'write the URL without it, and give the login in ' +
+        (isBucket ? 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY' : 'TF_HTTP_USERNAME and TF_HTTP_PASSWORD'),
     ]);
+  if (isBucket) {
+    const [, bucket] = /^s3:\/\/([\w-]+)\/*$/i.exec(text) ?? [];
+    if (bucket !== undefined) return { kind: 's3', bucket };
+    refuse(text, "not a bucket's name alone, without a dot or a path; write one such as s3://shop-state");
+  }
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text))
-    refuse(text, 'not the URL of an HTTP backend; write one such as https://state.example.com');
-  return new URL(text).href.replace(/\/+$/, '');
+    refuse(text, 'neither a bucket nor an HTTP backend; write s3://shop-state or https://state.example.com');
+  return { kind: 'http', url: new URL(text).href.replace(/\/+$/, '') };
 }
 
 /** The settings leave it to the store to refuse a URL such as s3://shop/backups, which is late for a new project. */
