@@ -1,7 +1,9 @@
 /** The lists of an engine's containers, volumes, networks and steps of images, and how to get them from `docker`. Pure. */
 
 /** As `--filter` takes them. An object must have all the labels, and match one value of each other filter. */
-export type Filters = Readonly<Partial<Record<'label' | 'name' | 'status' | 'volume' | 'network', readonly string[]>>>;
+export type Filters = Readonly<
+  Partial<Record<'label' | 'name' | 'status' | 'volume' | 'network' | 'ancestor', readonly string[]>>
+>;
 
 /** The names of the labels to read, each under the key that it gets in the result. */
 export type LabelNames<Key extends string> = Readonly<Record<Key, string>>;

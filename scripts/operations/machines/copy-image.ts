@@ -8,6 +8,7 @@ import { collectErrors } from '../../lib/child-errors.js';
 import { waitForExit } from '../../lib/command.js';
 import { messageOf, unless, UserError } from '../../lib/errors.js';
 import { sizeText } from '../../status/format.js';
+import { discardImage, whyUnusable } from './try-image.js';
 
 /** Milliseconds. An engine unpacks the image after its last byte, without a sign of life. */
 const deadlines = { silence: 600_000, progress: 2_000 };
@@ -24,7 +25,7 @@ export async function localSource(image: string, target: Engine, local = localEn
   return rows?.[0]?.[0] === wanted ? local : undefined;
 }
 
-/** Reads the image once, for all targets. @throws UserError naming each machine that does not have it afterwards */
+/** Reads the image once, for all targets. @throws UserError naming each machine that cannot run it afterwards */
 export async function copyImage(
   image: string,
   { source, targets }: { readonly source: Engine; readonly targets: readonly Engine[] },
@@ -58,7 +59,11 @@ export async function copyImage(
     stop();
   });
   await sending;
-  const failed = results.filter(({ problem }) => problem !== undefined);
+  const tried = results.map(async ({ engine, problem }) => ({
+    engine,
+    problem: problem ?? (await tryCopy(image, source, engine).catch(messageOf)),
+  }));
+  const failed = (await Promise.all(tried)).filter(({ problem }) => problem !== undefined);
   if (failed.length === 0) return;
   const unread = await saved;
   if (unread !== undefined && !unread.startsWith(silently))
@@ -68,6 +73,14 @@ export async function copyImage(
       `image ${image} cannot be copied to ${engine.name}: ${problem}; see "${dockerOn(engine)} system df"`,
   );
   throw new UserError(lines.join('\n       '));
+}
+
+/** Undefined if the target can run the image that it has loaded. */
+async function tryCopy(image: string, source: Engine, target: Engine): Promise<string | undefined> {
+  const problem = await whyUnusable(image, target);
+  if (problem === undefined) return undefined;
+  if (!(await discardImage(image, target))) return `${problem}; the image stays there`;
+  return `${problem}; if Docker on ${source.name} is older than 29.9 and has pulled the image, update it and pull again, or else the disk may be full`;
 }
 
 /** Unlike pipe(), it goes on when one of several readers fails. Each process reports its failure itself. */

@@ -17,7 +17,7 @@ export async function pullOnAll(wanted: Wanted, engines: readonly Engine[]): Pro
   if (told('unknown').length < engines.length) return { present: told('present'), absent: told('absent') };
   throw new UserError(
     `image ${wanted.image} cannot be pulled from ${wanted.repository}, and was not built: ${problemsIn(answers)}; ` +
-      `${accessFix(wanted.repository)}, or remove imageRepository to build the images without it`,
+      `${fixFor(answers, wanted.repository)}, or remove imageRepository to build the images without it`,
   );
 }
 
@@ -51,6 +51,11 @@ export function problemsIn(answers: readonly Answer[]): string {
     .join('; ');
 }
 
-function accessFix(repository: string): string {
+function fixFor(answers: readonly Answer[], repository: string): string {
+  const unreached = answers.filter((answer) => answer.kind === 'unknown').filter(({ isPulled }) => isPulled !== true);
+  if (unreached.length === 0) return 'correct that';
+  // before 29.5, the containerd store does not use /etc/docker/certs.d when it asks for a token
+  if (unreached.some(({ problem }) => problem.includes('signed by unknown authority')))
+    return "add the registry's CA to the machine's own trusted certificates (docs/guide/registry.md#set-it-up)";
   return `see that Docker reaches the registry, and that "docker login ${repository.split('/')[0] ?? ''}" was run on this computer`;
 }

@@ -9,6 +9,7 @@ import * as z from 'zod';
 import type { Engine } from '../../access/engine.js';
 import { UserError } from '../../lib/errors.js';
 import { architectureOf } from './copy-image.js';
+import { whyUnusable } from './try-image.js';
 
 export interface Wanted {
   /** The name on the machines. */
@@ -20,7 +21,8 @@ export interface Wanted {
 export type Answer = { readonly engine: Engine } & (
   | { readonly kind: 'present'; readonly name: string; readonly layers: string }
   | { readonly kind: 'absent'; readonly name: string }
-  | { readonly kind: 'unknown'; readonly problem: string }
+  // with isPulled, the registry has done its part, and the problem is the image's or the engine's
+  | { readonly kind: 'unknown'; readonly problem: string; readonly isPulled?: boolean }
 );
 
 /** Milliseconds. A deploy does not need a comparison, so a registry that hangs must not hold it up for long. */
@@ -33,8 +35,8 @@ const absence = [
   /^(repository \S+ not found: )?name unknown\b/,
   // the same with Harbor, which has an error code of its own
   /^unknown: (artifact|repository) \S+ not found$/,
-  // the containerd store
-  /^failed to resolve reference "(\S+)": \1: not found$/,
+  // the containerd store, which blames the manifest list if the repository's name has the word "platform"
+  /^(?:no matching manifest for \S+ in the manifest list entries: )?failed to resolve reference "(\S+)": \1: not found$/,
 ];
 
 /** `postgres-pgraft:17-abc` is `<repository>:17-abc-amd64`, and `postgres-pgraft-pooler:abc` is `<repository>:pooler-abc-amd64`. */
@@ -42,9 +44,13 @@ function registryName({ image, repository }: Wanted, architecture: string): stri
   return `${repository}:${image.replace(/^postgres-pgraft[-:]/, '').replace(':', '-')}-${architecture}`;
 }
 
-/** Gives the engine the registry's image under the local name, if there is one. */
+/** Gives the engine the registry's image under the local name, if there is one and the engine can run it. */
 export async function pullImage(wanted: Wanted, engine: Engine): Promise<Answer> {
-  return ask(wanted, engine, deadlines.transfer, async (name) => run(engine, ['tag', name, wanted.image]));
+  return ask(wanted, engine, deadlines.transfer, async (name) => {
+    const problem = await whyUnusable(name, engine);
+    if (problem !== undefined) throw new UserError(problem);
+    await run(engine, ['tag', name, wanted.image]);
+  });
 }
 
 /** Leaves the engine's images as they were. Docker downloads only the layers that it lacks. */
@@ -69,13 +75,18 @@ const inspected = z.object({ architecture: z.string(), layers: z.array(z.string(
  * The checksums of the unpacked layers. An image's id would not do: it is the checksum of the configuration in Docker's
  * classic store, and that of the manifest in the containerd store.
  *
- * @throws UserError also if the image is for another architecture than the engine
+ * @throws UserError also if the image is incomplete, or for another architecture than the engine
  */
 export async function layersOf(image: string, engine: Engine): Promise<string> {
   const format = '{"architecture": {{json .Architecture}}, "layers": {{json .RootFS.Layers}}}';
   const found = inspected.safeParse(JSON.parse(await run(engine, ['image', 'inspect', '--format', format, image])));
+  // Docker 28 describes no image of which a compressed layer is missing
+  if (!found.success || found.data.architecture === '')
+    throw new UserError(
+      `Docker has only a part of image ${image}: before version 29.9, a pull skips the layers that it has in another compression, so update Docker`,
+    );
   const own = await architectureOf(engine);
-  if (found.data?.architecture !== own)
+  if (found.data.architecture !== own)
     throw new UserError(`image ${image} was not built for the processor architecture ${own}`);
   return found.data.layers.join();
 }
@@ -86,6 +97,7 @@ async function ask(
   deadline: number,
   use?: (name: string) => Promise<unknown>,
 ): Promise<Answer> {
+  let isPulled = false;
   try {
     const name = registryName(wanted, await architectureOf(engine));
     const { ok, stdout, problem } = await engine.run(['pull', name], { deadline }, 'docker pull');
@@ -93,6 +105,7 @@ async function ask(
     const isAbsent = !stdout.includes('Pulling from') && absence.some((words) => words.test(causeIn(problem)));
     if (!ok)
       return isAbsent ? { engine, kind: 'absent', name } : { engine, kind: 'unknown', problem: causeIn(problem) };
+    isPulled = true;
     try {
       const layers = await layersOf(name, engine);
       await use?.(name);
@@ -101,7 +114,7 @@ async function ask(
       await dropName(name, engine);
     }
   } catch (error) {
-    if (error instanceof UserError) return { engine, kind: 'unknown', problem: error.message };
+    if (error instanceof UserError) return { engine, kind: 'unknown', problem: error.message, isPulled };
     throw error;
   }
 }

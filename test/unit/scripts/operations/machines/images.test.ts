@@ -100,6 +100,22 @@ describe('the image on the machines', () => {
     );
     expect(machines.read(3, 'image') === machines.read(1, 'image')).toBe(!full.includes(3));
   });
+
+  it('is removed from a machine that cannot unpack it, so that the next deploy copies it again', async () => {
+    const machines = new ScriptedMachines(threeMachines).put('packed', [2]);
+    await expect(provide(machines)).rejects.toThrow(
+      /^no server was changed: image image:1 cannot be copied to machine 2 \S+ .*sha256:0a: not found; .* on machine 1 /,
+    );
+    expect([machines.ran('image rm'), machines.read(2, 'image')]).toEqual([[2], undefined]);
+    rmSync(machines.file(2, 'packed'));
+    expect(await provide(machines)).toEqual(['the image is copied to machine 2']);
+  });
+
+  it('stays on a machine where a container uses it, although no new container starts', async () => {
+    const machines = new ScriptedMachines(threeMachines).put('packed', [2]).put('used', [2]);
+    await expect(provide(machines)).rejects.toThrow(/starts no container: .*; the image stays there/);
+    expect(machines.ran('image rm')).toEqual([]);
+  });
 });
 
 describe('the trial of the ports', () => {

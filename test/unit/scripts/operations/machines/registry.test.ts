@@ -25,6 +25,10 @@ class World {
   readonly tags = new Map<string, string>();
   /** What a pull or a push prints on an engine, in place of its work. */
   readonly failures = new Map<number, { stderr: string; stdout?: string }>();
+  /** These engines can create no container from an image that they have pulled. */
+  readonly unpackNothing = new Set<number>();
+  /** What an engine says of each image, in place of the truth. */
+  inspection: object = {};
   readonly builders: number[] = [];
   readonly lines: string[] = [];
   readonly docker = enginesFor(prefix, threeMachines, ({ id }) => this.transport(id));
@@ -55,7 +59,7 @@ class World {
       return layer === undefined ? { stderr } : {};
     };
     const [verb = ''] = args[0] === 'image' ? args.slice(1) : args;
-    const inspected = JSON.stringify({ architecture: 'amd64', layers: [images.get(last)] });
+    const inspected = JSON.stringify({ architecture: 'amd64', layers: [images.get(last)], ...this.inspection });
     switch (verb) {
       case 'version':
         return { stdout: 'amd64' };
@@ -72,6 +76,8 @@ class World {
         this.builders.push(id);
         this.duringBuild();
         return put(images, image, `built on ${id}`);
+      case 'run':
+        return this.unpackNothing.has(id) ? { stderr: `docker: ${ofDaemon}content digest sha256:0a: not found` } : {};
       case 'rm':
         return images.delete(last) ? {} : { stderr: 'no such image' };
       default:
@@ -101,6 +107,8 @@ afterEach(() => {
 });
 
 describe("the registry's answer", () => {
+  const noPlatform = 'no matching manifest for linux/amd64 in the manifest list entries: ';
+  const ofPlatformTeam = name.replace('team', 'data-platform');
   const answerTo = async (stderr: string, stdout = '') => {
     world.failures.set(1, { stderr, stdout });
     return pullImage({ image, repository }, world.docker.engines[0]);
@@ -112,6 +120,7 @@ describe("the registry's answer", () => {
     'manifest unknown',
     'unknown: artifact team/pgraft:17-0123456789ab-amd64 not found',
     `failed to resolve reference "${name}": ${name}: not found`,
+    `${noPlatform}failed to resolve reference "${ofPlatformTeam}": ${ofPlatformTeam}: not found`,
   ])('is "absent" for: %s', async (words) => {
     expect((await answerTo(ofDaemon + words)).kind).toBe('absent');
   });
@@ -125,6 +134,7 @@ describe("the registry's answer", () => {
     'error after falling back to get manifest by tag: manifest unknown: manifest unknown',
     `failed to resolve reference "${name}": unexpected status from HEAD request to https://registry.example.com/v2/: 403 Forbidden`,
     'failed to copy: httpReadSeeker: failed open: content at https://registry.example.com/v2/ not found: not found',
+    `${noPlatform}no match for platform in manifest: not found`,
   ])('is unknown for: %s', async (words) => {
     expect(await answerTo(ofDaemon + words)).toMatchObject({ kind: 'unknown', problem: words });
   });
@@ -148,6 +158,40 @@ describe('an image that no machine has', () => {
     await world.provide();
     expect([world.layers(), world.builders]).toEqual([['tested', 'tested', 'tested'], []]);
     expect([...(world.images[2]?.keys() ?? [])]).toEqual([image, 'postgres-pgraft:17']);
+  });
+
+  it('is copied to a machine that cannot unpack what it has pulled', async () => {
+    world.tags.set(name, 'tested');
+    world.unpackNothing.add(1);
+    await world.provide();
+    expect(world.lines.join()).toContain('the image is copied to machine 1');
+  });
+
+  it('stays on no machine, and is not built, if none can unpack it', async () => {
+    world.tags.set(name, 'tested');
+    for (const id of [1, 2, 3]) world.unpackNothing.add(id);
+    await expect(world.provide()).rejects.toThrow(/starts no container: .*sha256:0a: not found; correct that, or /);
+    expect([world.images.map(({ size }) => size), world.builders]).toEqual([[0, 0, 0, 0], []]);
+  });
+
+  it.each([
+    [{ architecture: '', layers: null }, /has only a part of image .* update Docker; correct that, or /],
+    [{ architecture: 'arm64' }, /not built for the processor architecture amd64; correct that, or /],
+  ])('is refused with the cause if its inspection gives %j', async (inspection, cause) => {
+    world.tags.set(name, 'tested');
+    world.inspection = inspection;
+    await expect(world.provide()).rejects.toThrow(cause);
+  });
+
+  it.each([
+    [down, '"docker login registry.example.com"'],
+    [
+      `${ofDaemon}failed to fetch oauth token: tls: failed to verify certificate: x509: certificate signed by unknown authority`,
+      "add the registry's CA to the machine's own trusted certificates",
+    ],
+  ])('is refused with a fix that fits: %s', async (stderr, fix) => {
+    for (const id of [1, 2, 3]) world.failures.set(id, { stderr });
+    await expect(world.provide()).rejects.toThrow(fix);
   });
 
   it('is built and pushed by a machine that reaches the registry', async () => {

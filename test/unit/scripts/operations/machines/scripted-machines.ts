@@ -44,7 +44,7 @@ export class ScriptedMachines {
     return join(this.directory, String(id), name);
   }
 
-  /** `image`, `down`, `full` and `offline` make an engine so. */
+  /** `image`, `down`, `full` and `offline` make an engine so. Its image stays `packed`, or is `used` by a container. */
   put(name: string, ids: readonly number[], text = name): this {
     for (const id of ids) writeFileSync(this.file(id, name), text);
     return this;
