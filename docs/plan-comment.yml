@@ -29,12 +29,13 @@ jobs:
       # the checkout that deploys the cluster, with its Terraform states; a variable of the repository
       DEPLOYED: ${{ vars.PGRAFT_CHECKOUT }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 20
+          package-manager-cache: false
       - run: npm ci
       - name: Copy what is known of the deployed cluster
         run: |
@@ -54,7 +55,7 @@ jobs:
       - name: Forget the copy, which has secrets
         if: always()
         run: rm -rf .pgraft .env
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: plan
           path: plan.md
@@ -77,12 +78,12 @@ jobs:
     permissions:
       pull-requests: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         # without a plan the comment says so, and an earlier "Safe" does not stay
         continue-on-error: true
         with:
           name: plan
-      - uses: actions/github-script@v7
+      - uses: actions/github-script@v9
         with:
           script: |
             const { existsSync, readFileSync } = require('node:fs');

@@ -37,13 +37,14 @@ jobs:
     permissions:
       contents: read
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 22
-      - uses: hashicorp/setup-terraform@v3
+          package-manager-cache: false
+      - uses: hashicorp/setup-terraform@v4
         with:
           terraform_version: 1.11.4
           terraform_wrapper: false
@@ -54,7 +55,7 @@ jobs:
           TF_HTTP_PASSWORD: ${{ secrets.STATE_READ_PASSWORD }}
         # 2 says that something changes, which is what a pull request is for; 3 is dangerous, and 1 is no plan
         run: npx --no-install pgraft-cluster plan --state-only --markdown plan.md || [ $? -eq 2 ]
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: plan
@@ -71,12 +72,12 @@ jobs:
     permissions:
       pull-requests: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         # without a plan the comment says so, and an earlier "Safe" does not stay
         continue-on-error: true
         with:
           name: plan
-      - uses: actions/github-script@v7
+      - uses: actions/github-script@v9
         with:
           script: |
             const { existsSync, readFileSync } = require('node:fs');
@@ -106,15 +107,16 @@ jobs:
     permissions:
       contents: read
     steps: &deploy
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # the head as it is now, also in a re-run
           ref: main
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 22
-      - uses: hashicorp/setup-terraform@v3
+          package-manager-cache: false
+      - uses: hashicorp/setup-terraform@v4
         with:
           terraform_version: 1.11.4
           terraform_wrapper: false
@@ -183,13 +185,14 @@ jobs:
     permissions:
       contents: read
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 22
-      - uses: hashicorp/setup-terraform@v3
+          package-manager-cache: false
+      - uses: hashicorp/setup-terraform@v4
         with:
           terraform_version: 1.11.4
           terraform_wrapper: false
