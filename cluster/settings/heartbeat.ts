@@ -30,6 +30,6 @@ export function foreignHeartbeat(declared: Declared): string | undefined {
   return `that is the variable of another cluster, so cluster ${prefix} makes no calls; for calls of its own, write ${variableFor(prefix)}`;
 }
 
-function variableFor(prefix: string): string {
+export function variableFor(prefix: string): string {
   return `${prefix.toUpperCase().replaceAll('-', '_')}_HEARTBEAT_URL`;
 }

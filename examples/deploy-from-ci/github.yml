@@ -1,14 +1,19 @@
 # Reviews what a pull request would do to the databases, and deploys what is merged: staging, then production.
 # Copy this to .github/workflows/database.yml.
+# Every week, it also checks the data of production.
 #
-# A pull request runs its own version of this file. So only STATE_READ_PASSWORD is a secret of the repository; all others
-# belong to the environments "staging" and "production", which admit only the branch main. See docs/guide/team.md.
+# A pull request runs its own version of this file. So only STATE_READ_PASSWORD may be in the secrets of the repository.
+# All others belong to the environments "staging" and "production", which admit only the branch main.
+# A private repository has environments only with a paid plan. See docs/guide/team.md.
 name: Database
 
 on:
   pull_request:
   push:
     branches: [main]
+  schedule:
+    # on Sundays at 04:17 UTC
+    - cron: '17 4 * * 0'
   workflow_dispatch:
     inputs:
       stack:
@@ -121,7 +126,8 @@ jobs:
           terraform_version: 1.11.4
           terraform_wrapper: false
       - run: npm ci
-      - name: Admit only the known machines
+      - &ssh
+        name: Admit only the known machines
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
           SSH_KNOWN_HOSTS: ${{ secrets.SSH_KNOWN_HOSTS }}
@@ -140,6 +146,9 @@ jobs:
           TF_HTTP_PASSWORD: ${{ secrets.STATE_WRITE_PASSWORD }}
           PGRAFT_S3_KEY: ${{ secrets.PGRAFT_S3_KEY }}
           PGRAFT_S3_SECRET: ${{ secrets.PGRAFT_S3_SECRET }}
+          # needed only with the setting `heartbeat`
+          SHOP_STAGING_HEARTBEAT_URL: ${{ secrets.SHOP_STAGING_HEARTBEAT_URL }}
+          SHOP_PRODUCTION_HEARTBEAT_URL: ${{ secrets.SHOP_PRODUCTION_HEARTBEAT_URL }}
           # exists only for the deploy that brings a lost cluster back
           PGRAFT_AGE_KEY: ${{ secrets.PGRAFT_AGE_KEY }}
           ALLOW_DANGEROUS: ${{ inputs.allow-dangerous }}
@@ -206,3 +215,31 @@ jobs:
           # only to prepare the stack's directory, whatever the verdict
           npx --no-install pgraft-cluster plan --state-only --stack "$STACK" || true
           terraform -chdir="cdktf.out/stacks/$STACK" force-unlock -force "$LOCK_ID"
+
+  # It is in no concurrency group of the deploys, because an urgent deploy must not wait for hours.
+  weekly:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    environment: production
+    env:
+      PGRAFT_PREFIX: 'shop-production'
+    strategy:
+      # one after the other, and each also if the other has failed
+      max-parallel: 1
+      fail-fast: false
+      matrix:
+        check: [verify, backup --rehearse]
+    timeout-minutes: 360
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 22
+          package-manager-cache: false
+      - run: npm ci
+      - *ssh
+      - run: exec node_modules/.bin/pgraft-cluster ${{ matrix.check }}

@@ -1,8 +1,10 @@
 # Reviews what a merge request would do to the databases, and deploys what is merged: staging, then production.
 # Copy this to .gitlab-ci.yml.
+# It also checks the data of production, once you have added a weekly schedule under Build > Pipeline schedules.
 #
-# A merge request runs its own version of this file. So only STATE_READ_PASSWORD is an unprotected variable; all others
-# are protected, and have the scope "staging" or "production". Protect only the default branch. See docs/guide/team.md.
+# A merge request runs its own version of this file. So only STATE_READ_PASSWORD may be unprotected. All other
+# variables are protected, and have the scope "staging" or "production". Protect only the default branch.
+# See docs/guide/team.md.
 
 stages: [plan, by-hand, staging, production]
 
@@ -36,7 +38,7 @@ plan:
 # A job that extends this sets STACK.
 .deploy:
   rules:
-    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE != "schedule"
   environment: $STACK
   # a merge request may have written a cache or an artifact
   cache: []
@@ -49,7 +51,7 @@ plan:
     TF_HTTP_USERNAME: deploy
     TF_HTTP_PASSWORD: $STATE_WRITE_PASSWORD
   script:
-    - |
+    - &ssh |
       install -d -m 700 "$HOME/.ssh"
       (umask 077 && printf '%s\n' "$SSH_KEY" >"$HOME/.ssh/deploy_key")
       printf '%s\n' "$SSH_KNOWN_HOSTS" >"$HOME/.ssh/deploy_hosts"
@@ -74,7 +76,7 @@ plan:
   extends: .deploy
   stage: by-hand
   rules:
-    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE != "schedule"
       when: manual
       # the pipeline does not wait for it
       allow_failure: true
@@ -118,3 +120,24 @@ unlock:
     # only to prepare the stack's directory, whatever the verdict
     - npx --no-install pgraft-cluster plan --state-only --stack "$STACK" || true
     - terraform -chdir="cdktf.out/stacks/$STACK" force-unlock -force "$LOCK_ID"
+
+weekly:
+  stage: production
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "schedule"
+  parallel:
+    matrix:
+      - CHECK: [verify, backup --rehearse]
+  environment:
+    name: production
+    action: access
+  cache: []
+  dependencies: []
+  # one after the other, but not in the group of the deploys, because an urgent deploy must not wait for hours
+  resource_group: database-weekly
+  timeout: 6 hours
+  variables:
+    PGRAFT_PREFIX: 'shop-production'
+  script:
+    - *ssh
+    - exec node_modules/.bin/pgraft-cluster $CHECK

@@ -61,7 +61,7 @@ function newFiles(directory: string, project: Project): Change[] {
           newFile(directory, firewallPaths.rules, firewallRules(hosts, firewall)),
           newFile(directory, firewallPaths.unit, firewallUnit),
         ]),
-    ...(ci === undefined ? [] : [newFile(directory, workflowPaths[ci], workflowOf(ci))]),
+    ...(ci === undefined ? [] : [newFile(directory, workflowPaths[ci], workflowOf(ci, project))]),
   ];
 }
 

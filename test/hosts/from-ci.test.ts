@@ -178,6 +178,16 @@ it("deploys staging from the same class, and gives an application production's U
   expect(answer).toMatchObject({ status: 0, output: '42\n' });
 });
 
+it.each(['github', 'gitlab'] as const)(
+  'verifies the data and rehearses a restore every week on %s',
+  async (service) => {
+    await colleague('backup');
+    const { status, output } = await newRunner().job(service, 'weekly');
+    expect(status, output).toBe(0);
+    expect(output).toMatch(/^Backup \S+ can be restored/m);
+  },
+);
+
 it('reviews a pull request without ssh and docker, and never calls it Safe', async () => {
   const runner = newRunner(setting);
   const { status, output } = await runner.job('github', 'plan');

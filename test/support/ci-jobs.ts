@@ -8,8 +8,8 @@ const example = join(import.meta.dirname, '..', '..', 'examples', 'deploy-from-c
 type Variables = Readonly<Record<string, string>>;
 
 export type StackName = 'staging' | 'production';
-/** A job that is named after a stack deploys it. */
-export type JobName = 'plan' | 'unlock' | StackName;
+/** A job that is named after a stack deploys it. The steps of `weekly` are repeated for each of its checks. */
+export type JobName = 'plan' | 'unlock' | 'weekly' | StackName;
 
 export interface Step {
   readonly script: string;
@@ -32,6 +32,7 @@ export interface Given {
 interface GithubJob {
   readonly environment?: string;
   readonly env?: Variables;
+  readonly strategy?: { readonly matrix: { readonly check: readonly string[] } };
   readonly steps: readonly { readonly run?: string; readonly env?: Variables }[];
 }
 
@@ -39,7 +40,7 @@ interface GitlabJob {
   readonly extends?: string;
   readonly environment?: string | { readonly name: string };
   readonly variables?: Variables;
-  readonly parallel?: { readonly matrix: readonly [{ readonly STACK: readonly string[] }] };
+  readonly parallel?: { readonly matrix: readonly [Partial<Record<'STACK' | 'CHECK', readonly string[]>>] };
   readonly script?: readonly string[];
 }
 
@@ -74,7 +75,7 @@ export function stepsOf(
     : gitlabSteps(file as Record<string, GitlabJob>, name, given);
 }
 
-function githubSteps({ environment = '', env: ofJob, steps }: GithubJob, given: Given): Step[] {
+function githubSteps({ environment = '', env: ofJob, strategy, steps }: GithubJob, given: Given): Step[] {
   const inputs: Variables = {
     'allow-dangerous': given.allowDangerous === true ? 'true' : '',
     ...(given.lock && { stack: given.lock.stack, unlock: given.lock.id }),
@@ -84,15 +85,19 @@ function githubSteps({ environment = '', env: ofJob, steps }: GithubJob, given: 
   const secrets = secretsOf(withInputs(environment), given);
   const evaluate = (value: string) =>
     withInputs(value).replace(/^\$\{\{ secrets\.(\w+) \}\}$/, (_, secret: string) => secrets[secret] ?? '');
-  return steps.flatMap(({ run, env }) =>
-    run === undefined || run === 'npm ci' ? [] : { script: run, env: mapped({ ...ofJob, ...env }, evaluate) },
+  return (strategy?.matrix.check ?? ['']).flatMap((check) =>
+    steps.flatMap(({ run, env }) =>
+      run === undefined || run === 'npm ci'
+        ? []
+        : { script: run.replace('${{ matrix.check }}', check), env: mapped({ ...ofJob, ...env }, evaluate) },
+    ),
   );
 }
 
 function gitlabSteps(file: Readonly<Record<string, GitlabJob>>, wanted: JobName, given: Given): Step[] {
   const name = given.allowDangerous === true ? 'allow-dangerous' : wanted;
   const { environment = '', variables, parallel, script = [] } = extended(file, name);
-  const stack = parallel?.matrix[0].STACK.find((one) => one === (given.lock?.stack ?? wanted));
+  const stack = parallel?.matrix[0].STACK?.find((one) => one === (given.lock?.stack ?? wanted));
   const own: Variables = {
     ...variables,
     ...(stack !== undefined && { CI_JOB_NAME: `${name}: [${stack}]`, STACK: stack }),
@@ -100,7 +105,9 @@ function gitlabSteps(file: Readonly<Record<string, GitlabJob>>, wanted: JobName,
   };
   const expand = (value: string, known: Variables) => value.replace(/^\$(\w+)$/, (_, key: string) => known[key] ?? '');
   const secrets = secretsOf(expand(typeof environment === 'string' ? environment : environment.name, own), given);
-  return [{ script: script.join('\n'), env: { ...secrets, ...mapped(own, (value) => expand(value, secrets)) } }];
+  const env = { ...secrets, ...mapped(own, (value) => expand(value, secrets)) };
+  const envs = parallel?.matrix[0].CHECK?.map((CHECK) => ({ ...env, CHECK })) ?? [env];
+  return envs.map((one) => ({ script: script.join('\n'), env: one }));
 }
 
 function extended(file: Readonly<Record<string, GitlabJob>>, name: string): GitlabJob {

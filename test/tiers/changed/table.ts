@@ -79,7 +79,12 @@ export const table: readonly Row[] = [
   {
     paths: ['examples/*'],
     checks: [...typescript, 'actionlint'],
-    tests: ['cluster/examples', 'hosts/from-ci', 'stack/installed-app', ...inside('unit/scripts', 'init plan/comment')],
+    tests: [
+      'cluster/examples',
+      'hosts/from-ci',
+      ...inside('stack', 'installed-app state-in-bucket'),
+      ...inside('unit/scripts', 'init init-workflow plan/comment'),
+    ],
   },
   { paths: ['monitoring/*'], checks: [], tests: ['support/monitoring-files'] },
   { paths: ['bench/*'], checks: [...typescript, 'shellcheck'] },

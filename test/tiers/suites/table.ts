@@ -76,6 +76,7 @@ export const suites: readonly Suite[] = [
     tests: [
       ...inside('cluster', 'adopt cancelled/lost-state dead-runner first-steps interruption marker protection-own-app'),
       'hosts/from-ci',
+      'stack/state-in-bucket',
       'cluster/quiet-deploy',
       'cluster/shown-output',
     ],

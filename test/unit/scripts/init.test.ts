@@ -138,18 +138,23 @@ describe('what init writes', () => {
     ['github', '.github/workflows/database.yml'],
     ['gitlab', '.gitlab-ci.yml'],
   ] as const)("has the example's jobs for %s, without staging", async (ci, path) => {
-    await init({ ...everything, ci });
+    await init({ ...everything, ci, name: 'shop-production' });
     const secrets = { open: { STATE_READ_PASSWORD: 'r' }, production: { STATE_WRITE_PASSWORD: 'w', SSH_KEY: 'k' } };
     const given = { ...secrets, lock: { stack: 'production', id: '1' } } as const;
-    for (const job of ['plan', 'production', 'unlock'] as const)
-      expect(stepsOf(ci, job, given, join(directory, path))).toEqual(stepsOf(ci, job, given));
-    expect(read(path)).not.toMatch(/staging|Copy this|npx (?!--no-install )\S*pgraft/);
+    for (const job of ['plan', 'production', 'unlock', 'weekly'] as const)
+      expect(stepsOf(ci, job, given, join(directory, path))).toEqual(
+        stepsOf(ci, job, given).map((step) => ({
+          ...step,
+          env: { ...step.env, SHOP_STAGING_HEARTBEAT_URL: undefined },
+        })),
+      );
+    expect(read(path)).not.toMatch(/staging|Copy this|npx (?!--no-install )\S*pgraft/i);
   });
 
   it('deploys on GitHub from main alone, and waits for no other job', async () => {
     await init(everything);
     const { jobs } = parse(read('.github/workflows/database.yml')) as { jobs: Record<string, object> };
-    expect(Object.keys(jobs)).toEqual(['plan', 'comment', 'production', 'unlock']);
+    expect(Object.keys(jobs)).toEqual(['plan', 'comment', 'production', 'unlock', 'weekly']);
     expect(jobs['production']).toHaveProperty('if', expect.stringMatching(/^github.ref == 'refs\/heads\/main' && /));
     expect(jobs['production']).not.toHaveProperty('needs');
   });

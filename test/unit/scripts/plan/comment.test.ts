@@ -139,6 +139,17 @@ describe.each(['github', 'gitlab'] as const)('the example for %s', (service) => 
     expect(deploy({ CI_REPOSITORY_URL: nowhere, GIT_DIR: nowhere })).toEqual({ succeeds: false, deploys: undefined });
   });
 
+  it('runs both weekly checks on production, with its key', () => {
+    rmSync(join(directory, '.ssh'), { recursive: true, force: true });
+    const printed = stepsOf(service, 'weekly', secrets).map(({ script, env }) => {
+      const options = { cwd: join(directory, 'origin'), env: { PATH: process.env['PATH'], HOME: directory, ...env } };
+      const { pid, stdout } = spawnSync('bash', ['-ec', `trap : EXIT\n${script}`], { ...options, encoding: 'utf8' });
+      return stdout.replace(`process ${pid}`, env['PGRAFT_PREFIX'] ?? '');
+    });
+    expect(printed.join('')).toBe('shop-production: verify\nshop-production: backup --rehearse\n');
+    expect(readFileSync(join(directory, '.ssh', 'deploy_key'), 'utf8')).toBe('key of production\n');
+  });
+
   it('gives a pull request no secret of production', () => {
     const values = stepsOf(service, 'plan', secrets).flatMap(({ env }) => Object.values(env));
     expect(new Set(values)).toEqual(new Set(['review', 'read']));
