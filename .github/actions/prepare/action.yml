@@ -4,19 +4,19 @@ description: Gives a hosted Ubuntu runner what the scripts of .ci/ do not instal
 runs:
   using: composite
   steps:
-    - uses: actions/setup-node@v4
+    - uses: actions/setup-node@v7
       with:
         node-version: 20
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v7
       with:
         go-version-file: provider/go.mod
         cache: false
-    - uses: hashicorp/setup-terraform@v3
+    - uses: hashicorp/setup-terraform@v4
       with:
         terraform_version: 1.11.4
         # the wrapper hides Terraform's exit status and signals
         terraform_wrapper: false
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
     - name: Install the clang-format that the sources are formatted with
