@@ -1,6 +1,6 @@
 /**
- * The frequent requests, sent straight to the Engine API on a Unix socket (decision 0045). The paths name no version, so
- * every engine answers in its own.
+ * The frequent requests, sent straight to the Engine API on a Unix socket (decision 0045). The paths name no version,
+ * because there is none that all supported engines accept.
  */
 import { setMaxListeners } from 'node:events';
 import { Agent, request, type IncomingMessage, type RequestOptions } from 'node:http';
