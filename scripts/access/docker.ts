@@ -25,6 +25,7 @@ import { backupFolderFix } from './backup-folder.js';
 import { UnreachableError, type DockerOutcome } from './docker-errors.js';
 import { dockerOn, type Engine } from './engine.js';
 import { lostText, onlyEngines, onTheirEngines, openEngines, type Engines } from './engines.js';
+import { connectArguments } from './reconnect.js';
 import type { RunOptions } from './transport.js';
 
 /** A server's container. */
@@ -51,6 +52,8 @@ export interface Container {
   readonly networks: readonly string[];
   /** The cluster's network, or the one of that name that it was on, is gone. It cannot start then. @default false */
   readonly lostNetwork?: boolean;
+  /** The cluster's network exists, and the container is not on it. Docker.start() connects it. @default false */
+  readonly offNetwork?: boolean;
   /** Docker's error from the last attempt to start it. @default - that succeeded */
   readonly startError?: string;
   /** Hash of the container definition, from its label; undefined if an older version created the container. */
@@ -71,7 +74,7 @@ export interface Container {
 /** A container that routes clients to the servers. */
 export interface Pooler extends Pick<
   Container,
-  'container' | 'status' | 'postgres' | 'lostNetwork' | 'startError' | 'machine'
+  'container' | 'status' | 'postgres' | 'lostNetwork' | 'offNetwork' | 'startError' | 'machine'
 > {
   readonly leads: Leads;
   /** Where this machine reaches the session address. @default - it is for reads, or an older version created it */
@@ -85,7 +88,10 @@ export interface Pooler extends Pick<
 }
 
 /** The container that exports the servers' metrics. */
-export interface Exporter extends Pick<Container, 'container' | 'status' | 'lostNetwork' | 'startError' | 'machine'> {
+export interface Exporter extends Pick<
+  Container,
+  'container' | 'status' | 'lostNetwork' | 'offNetwork' | 'startError' | 'machine'
+> {
   /** Where this machine reaches it; undefined when not published. */
   readonly host: string | undefined;
   /** Host port; undefined when not published. */
@@ -127,8 +133,16 @@ export function containersOf({
   poolers = [],
   exporter,
   exporters = exporter === undefined ? [] : [exporter],
-}: Omit<ClusterObjects, 'volumes' | 'networks'>): Pick<Container, 'container' | 'status' | 'lostNetwork'>[] {
+}: Omit<ClusterObjects, 'volumes' | 'networks'>): Pick<
+  Container,
+  'container' | 'status' | 'lostNetwork' | 'offNetwork'
+>[] {
   return [...containers, ...poolers, ...exporters];
+}
+
+/** Whether Docker.start() brings it back: it has stopped, or runs without its network. */
+export function needsStart({ status, lostNetwork, offNetwork }: ReturnType<typeof containersOf>[number]): boolean {
+  return status === 'exited' ? lostNetwork !== true : status === 'running' && offNetwork === true;
 }
 
 export interface Docker extends Engines {
@@ -144,24 +158,13 @@ export interface Docker extends Engines {
     command: readonly string[],
     options: Pick<RunOptions, 'input' | 'deadline' | 'onOutput' | 'end'>,
   ): Promise<DockerOutcome>;
+  /** First connects those that are not on the cluster's network, even if they run. */
   start(containers: readonly string[]): Promise<void>;
   /** Uses each container's own stop timeout. A leader transfers leadership first. */
   stop(containers: readonly string[]): Promise<void>;
 }
 
 export function openDocker(engines: Engines = openEngines()): Docker {
-  // detached, so that Ctrl-C cannot interrupt a server's restart
-  const change = async (
-    verb: string,
-    containers: readonly string[],
-    deadline: number,
-    fix: (why: string, docker: string) => string,
-  ) => {
-    await onTheirEngines(engines, containers, String, async (engine, own) => {
-      const outcome = await engine.run([verb, ...own], { deadline, detached: true }, `docker ${verb}`);
-      required(outcome, `docker ${verb} ${own.join(' ')}`, fix(outcome.problem, dockerOn(engine)));
-    });
-  };
   return {
     ...engines,
     async objects(prefix) {
@@ -173,14 +176,46 @@ export function openDocker(engines: Engines = openEngines()): Docker {
       return engines.engineOf(container).exec(container, command, options);
     },
     async start(containers) {
-      const fix = (docker: string) =>
-        `fix that; or remove the container ("${docker} rm <name>"): ${creatingCommand(declaredMachines().prefix)} recreates it and keeps the data`;
-      await change('start', containers, 60_000, (problem, docker) => backupFolderFix(problem) ?? fix(docker));
+      await onTheirEngines(engines, containers, String, startOn);
     },
     async stop(containers) {
-      await change('stop', containers, 120_000, (_, docker) => `see ${docker} ps`);
+      await onTheirEngines(engines, containers, String, async (engine, own) =>
+        runDetached(engine, ['stop', ...own], 120_000, () => `see ${dockerOn(engine)} ps`),
+      );
     },
   };
+}
+
+async function startOn(engine: Engine, containers: readonly string[]): Promise<void> {
+  const run = async (args: readonly string[], remove = 'rm') =>
+    runDetached(engine, args, 60_000, (problem) => {
+      const recreate = `${creatingCommand(declaredMachines().prefix)} recreates it and keeps the data`;
+      const fix = `fix that; or remove the container ("${dockerOn(engine)} ${remove} <name>"): ${recreate}`;
+      return backupFolderFix(problem) ?? fix;
+    });
+  const found = parseInspection(JSON.parse(await run(['container', 'inspect', ...containers])));
+  for (const one of found.filter(lacksNetworkEntry)) {
+    const { container: name, status } = container(one);
+    const { [clusterLabel]: prefix = '', [nodeLabel]: node } = one.Config.Labels;
+    // It serves nobody, and the exporter's HAProxy reads the network's name servers only when it starts.
+    if (node === undefined && status !== 'exited') await run(['stop', name]);
+    // the aliases that the constructs declare
+    const alias = node === undefined ? engine.machine && name.replace(/-\d+$/, '') : prefix;
+    await run(connectArguments(prefix, name, alias), 'rm --force');
+  }
+  await run(['start', ...containers]);
+}
+
+/** Detached, so that Ctrl-C cannot interrupt a server's restart. @returns the output */
+async function runDetached(
+  engine: Engine,
+  args: readonly string[],
+  deadline: number,
+  fix: (problem: string) => string,
+): Promise<string> {
+  const outcome = await engine.run(args, { deadline, detached: true }, `docker ${args[0] ?? ''}`);
+  required(outcome, `docker ${args.join(' ')}`, fix(outcome.problem));
+  return outcome.stdout;
 }
 
 /**
@@ -286,20 +321,25 @@ type Containers = Pick<ClusterObjects, 'containers' | 'exporter'> & Required<Pic
 /** The ids of the engine's networks, by name. */
 type NetworkIds = ReadonlyMap<string, string>;
 
-/** Containers from the answer of Engine.inspect(), servers in the order of their nodes. */
-export function readContainers(answer: readonly unknown[], networks: NetworkIds, machine?: number): Containers {
+function parseInspection(answer: unknown): z.infer<typeof inspected>[] {
   const result = z.array(inspected).safeParse(answer);
   if (!result.success) {
     throw new UserError(
       `this version of pgraft-cluster cannot read the answer of docker inspect: ${z.prettifyError(result.error)}\nTry a newer pgraft-cluster, or report this message with the output of docker version`,
     );
   }
-  const labelled = (label: string) => result.data.filter(({ Config }) => Config.Labels[label] !== undefined);
+  return result.data;
+}
+
+/** Containers from the answer of Engine.inspect(), servers in the order of their nodes. */
+export function readContainers(answer: readonly unknown[], networks: NetworkIds, machine?: number): Containers {
+  const all = parseInspection(answer);
+  const labelled = (label: string) => all.filter(({ Config }) => Config.Labels[label] !== undefined);
   const [poolers, exporters] = [labelled(poolerLabel), labelled(exporterLabel)];
-  const servers = result.data.filter((one) => !poolers.includes(one) && !exporters.includes(one));
+  const servers = all.filter((one) => !poolers.includes(one) && !exporters.includes(one));
   const place = (one: z.infer<typeof inspected>) => ({
     ...(machine !== undefined && { machine }),
-    ...(hasLostNetwork(one, networks) && { lostNetwork: true }),
+    ...(hasLostNetwork(one, networks) ? { lostNetwork: true } : lacksNetworkEntry(one) && { offNetwork: true }),
   });
   return {
     containers: servers.map((one) => ({ ...container(one), ...place(one) })).sort((a, b) => a.node - b.node),
@@ -316,6 +356,13 @@ function hasLostNetwork({ Config, State, NetworkSettings }: z.infer<typeof inspe
   const own = NetworkSettings.Networks?.[name]?.NetworkID ?? '';
   if (own === '') return !networks.has(name);
   return State.Status === 'exited' && own !== networks.get(name);
+}
+
+function lacksNetworkEntry({ Config: { Labels }, NetworkSettings }: z.infer<typeof inspected>): boolean {
+  const prefix = Labels[clusterLabel];
+  // a server of hosts is on its machine's own network
+  if (prefix === undefined || Labels[endpointLabel] !== undefined) return false;
+  return NetworkSettings.Networks?.[networkName(prefix)] === undefined;
 }
 
 function exporter(one: z.infer<typeof inspected>, machine: number | undefined): Exporter {

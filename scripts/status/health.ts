@@ -3,12 +3,12 @@ import { commandName } from '../../base/commands.mjs';
 import { waysAfterLoss } from '../../cluster/marker.js';
 import { majority, quorumState, toleratedFailures } from '../../cluster/quorum.js';
 import { withoutReportReplicas } from '../../cluster/report-replicas.js';
-import { networkName } from '../../cluster/topology.js';
 import { creatingCommand, seemsInOwnStack, stackDeploy } from '../lib/own-stack.js';
 import { terminalLine } from '../lib/terminal-text.js';
 import { architectureProblems } from './architecture.js';
 import { missingProblems } from './dependencies.js';
 import { backupFolderFix } from '../access/backup-folder.js';
+import { connectServerCommand } from '../access/reconnect.js';
 import { backupProblems } from './backup-lines.js';
 import { tlsProblems } from './certificates.js';
 import { diskProblems, missingDiskOf } from './disks.js';
@@ -205,10 +205,8 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
   }
   if (docker.status !== 'running')
     return `the container is ${docker.status}${since}${restartHint(view, node, program)}`;
-  if (!docker.onNetwork) {
-    const command = `docker network connect ${networkName(view.prefix)} ${container}`;
-    return `cut off from the cluster's network${since}; ${command} brings it back`;
-  }
+  if (!docker.onNetwork)
+    return `cut off from the cluster's network${since}; ${connectServerCommand(view.prefix, container)} brings it back`;
   if (!postgres.accepting) {
     if (postgres.busy === true) return undefined;
     if (entryPoint?.asked === true) {
@@ -263,12 +261,12 @@ function lostProblem(view: ClusterView, { id, entryPoint }: NodeView): string {
 }
 
 function restartHint({ prefix }: ClusterView, { container, docker }: NodeView, program: string): string {
+  const start = `${docker.onNetwork ? '' : `${connectServerCommand(prefix, container)} && `}${program} start ${container}`;
   if (docker.startError !== undefined) {
     const fix = backupFolderFix(docker.startError) ?? `Docker could not start it: ${docker.startError}; fix that`;
-    return `; ${fix}; then ${program} start ${container} brings it back`;
+    return `; ${fix}; then ${start} brings it back`;
   }
-  if (docker.status === 'exited' || docker.status === 'created')
-    return `; ${program} start ${container} brings it back`;
+  if (docker.status === 'exited' || docker.status === 'created') return `; ${start} brings it back`;
   return docker.status === 'missing' ? `; ${creatingCommand(prefix)} recreates it` : '';
 }
 

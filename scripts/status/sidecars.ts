@@ -7,6 +7,8 @@ import { whyNoLogin, whyNoMetrics, whyNoSession } from '../access/sidecar-probes
 import { dockerOn, type Engine } from '../access/engine.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 import type { Engines } from '../access/engines.js';
+import { declaredMachines } from '../access/declared-machines.js';
+import { creatingCommand } from '../lib/own-stack.js';
 import { dockerFor } from './machine-advice.js';
 import { addressesOf, firewallAdvice, quickTry, serversToTry, unreachedIn } from './pooler-reach.js';
 import type { ExporterView, PoolerView, UnreachedServer } from '../access/view-details.js';
@@ -27,6 +29,13 @@ const lateAddressFix =
 const firewallFix =
   ". Check that the input rules of the machine's firewall, such as ufw, admit its own containers. " +
   'If all rules were flushed, restart pgraft-firewall and Docker there';
+
+/** The problem of a pooler or exporter that runs without the cluster's network, and so without its ports. */
+function cutOffProblem({ offNetwork, lostNetwork }: Pick<Exporter, 'offNetwork' | 'lostNetwork'>): string | undefined {
+  if (offNetwork === true) return `cut off from the cluster's network; ${commandName('start')} connects it again`;
+  if (lostNetwork !== true) return undefined;
+  return `its network was removed; ${creatingCommand(declaredMachines().prefix)} recreates the network and the container`;
+}
 
 /** The problem of a pooler or exporter that is not running. */
 function stoppedProblem(
@@ -82,6 +91,8 @@ async function readPooler(
   });
   const engine = docker.engineOf(container);
   if (status !== 'running') return viewOf([], stoppedProblem(pooler, engine), stoppedProblem(pooler, engine));
+  const cutOff = cutOffProblem(pooler);
+  if (cutOff !== undefined) return viewOf([], cutOff, cutOff);
   const before = await readPoolerState(docker, container, deadline, servers);
   const { serves, password, unreached } = before;
   const [ofPool, ofSession] = await Promise.all([
@@ -172,6 +183,8 @@ export async function readExporter(
   const { container, status, host, port, machine } = exporter;
   const engine = engineOf(container);
   if (status !== 'running') return { ...exporter, problem: stoppedProblem(exporter, engine) };
+  const cutOff = cutOffProblem(exporter);
+  if (cutOff !== undefined) return { ...exporter, problem: cutOff };
   const server =
     machine === undefined
       ? primaryOf(view)?.container

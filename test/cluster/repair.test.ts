@@ -23,7 +23,7 @@ import { docker, mustRun, run, type Ended } from '../support/shell.js';
 const start = 'npx --no-install pgraft-cluster start';
 const stackDeploy = 'npx --no-install pgraft-cluster deploy';
 const commands =
-  /npx --no-install pgraft-cluster (?:psql (?:\w+ )?-- (?:-d \w+ )?-c "[^"]*"|reinit \w+(?= gets)|[a-z-]+(?: --[a-z-]+)?)|docker (?:start|unpause|network connect \S+) [\w-]+|install -d [^;]+/g;
+  /npx --no-install pgraft-cluster (?:psql (?:\w+ )?-- (?:-d \w+ )?-c "[^"]*"|reinit \w+(?= gets)|[a-z-]+(?: --[a-z-]+)?)|docker (?:start|unpause|network connect --alias \S+ \S+) [\w-]+|install -d [^;]+/g;
 /** The status reports some conditions only once they are old by its own clock. */
 const anHourLater = `--import=data:text/javascript,${encodeURIComponent(
   'globalThis.Date = class extends Date { constructor(...given) { super(...(given.length ? given : [Date.now() + 3_600_000])); } }',
@@ -160,7 +160,25 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await docker('pause', one('replica2'));
     await follow('is paused', [`docker unpause ${one('replica2')}`]);
     await docker('network', 'disconnect', one('network'), one('replica2'));
-    await follow('cut off', [`docker network connect ${one('network')} ${one('replica2')}`]);
+    await follow('cut off', [`docker network connect --alias ${app.prefix} ${one('network')} ${one('replica2')}`]);
+  });
+
+  it('containers whose network Docker has forgotten come back with their aliases, stopped or running', async () => {
+    const cut = named('replica2', ...companions);
+    await docker('stop', ...cut);
+    // Docker 29.0 to 29.9 do this when they cannot publish a port
+    for (const container of cut) await docker('network', 'disconnect', one('network'), container);
+    await docker('start', ...named('ro', 'exporter'));
+    expect(await adviceFor(`${one('replica2')}: the container is exited`)).toEqual([
+      `docker network connect --alias ${app.prefix} ${one('network')} ${one('replica2')}`,
+      `docker start ${one('replica2')}`,
+    ]);
+    await follow(`${one('ro')}: cut off`, [start]);
+    const aliases = '{{range .NetworkSettings.Networks}}{{json .Aliases}}{{end}}';
+    expect(JSON.parse(await docker('inspect', '--format', aliases, one('replica2')))).toContain(app.prefix);
+    // nothing is stopped this time
+    await docker('network', 'disconnect', one('network'), one('rw'));
+    await follow(`${one('rw')}: cut off`, [start]);
   });
 
   it('an emptied volume gets the data, the backup settings and the declaration', async () => {

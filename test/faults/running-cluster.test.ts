@@ -133,7 +133,7 @@ describe('a running cluster:', () => {
     await write(1002);
     const { status, stdout } = await project.npm('status');
     expect(status).toBe(1);
-    expect(stdout).toContain(`docker network connect ${network} ${replica} brings it back`);
+    expect(stdout).toContain(`docker network connect --alias ${project.prefix} ${network} ${replica} brings it back`);
     await docker('network', 'connect', network, replica);
     const streams = `select count(${all}) from pg_stat_replication where application_name like '${cutOff}%' and state = 'streaming'`;
     const back = async () => (await seen()) === 'follower' && (await project.sql(leading, streams)) === '1';

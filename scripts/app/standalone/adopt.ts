@@ -28,6 +28,7 @@ import type { ClusterObjects, Container, Docker, Pooler } from '../../access/doc
 import { readIdentity } from '../../access/identity.js';
 import { withLive, type Live } from '../../access/open.js';
 import { borrowSecrets } from '../../access/recover-secrets.js';
+import { connectServerCommand } from '../../access/reconnect.js';
 import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { refuseOwnStack } from '../../operations/checks/stack-kind.js';
@@ -188,11 +189,15 @@ async function inspectCluster(live: Live, isUnformed: boolean): Promise<Found> {
   const members = view.members.map(({ id }) => id);
   if (secrets?.formed !== true || members.length === 0 || isUnformed) {
     const down = view.nodes.filter(({ docker: { status } }) => status === 'exited').map(({ container }) => container);
+    const connects = view.nodes
+      .filter(({ docker: { status, onNetwork } }) => !onNetwork && (status === 'exited' || status === 'running'))
+      .map(({ container }) => connectServerCommand(prefix, container));
     const commandFor = (container: string) => dockerOn(docker.engineOf(container));
     const starts = [...new Set(down.map(commandFor))].map(
       (command) => `${command} start ${down.filter((container) => commandFor(container) === command).join(' ')}`,
     );
-    const start = down.length === 0 ? '' : `; start its servers first: ${starts.join('; ')}`;
+    const commands = [...connects, ...starts];
+    const start = commands.length === 0 ? '' : `; start its servers first: ${commands.join('; ')}`;
     throw new UserError(`no server of cluster ${prefix} reports its members${start}; nothing was changed`);
   }
   const { containers, poolers, exporter } = await docker.objects(prefix);

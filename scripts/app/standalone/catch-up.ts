@@ -4,6 +4,7 @@ import { loadSettings } from '../../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { UnreachableError } from '../../access/docker-errors.js';
+import { needsStart } from '../../access/docker.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import { systemClock } from '../../lib/clock.js';
@@ -153,7 +154,7 @@ async function rebuild(settings: ClusterSettings, standing: Standing, tools: Too
 
 async function startServers(settings: ClusterSettings, { docker, report }: Tools): Promise<void> {
   const { containers } = await docker.objects(settings.prefix);
-  const stopped = containers.filter(({ status, lostNetwork }) => status === 'exited' && lostNetwork !== true);
+  const stopped = containers.filter(needsStart);
   if (stopped.length === 0) return;
   const names = stopped.map(({ container }) => container);
   await report.step(`started again: ${names.join(', ')}`, async () => {

@@ -1,6 +1,6 @@
 /** `start` for a cluster of a user's stack: repairs it from the declaration that its servers keep, without Terraform. */
 import { commandName } from '../../../base/commands.mjs';
-import { containersOf, type ClusterObjects, type Docker } from '../../access/docker.js';
+import { containersOf, needsStart, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { withLive } from '../../access/open.js';
 import { readServerRecords } from '../../access/server-records.js';
 import type { ClusterView } from '../../access/view.js';
@@ -42,9 +42,9 @@ async function repair(prefix: string, docker: Docker, report: Report): Promise<C
 /** Returns when the started servers can be asked what they lack. */
 async function startContainers(prefix: string, docker: Docker, report: Report): Promise<ClusterObjects> {
   const before = await docker.objects(prefix);
-  if (containersOf(before).every(({ status }) => status === 'running')) return before;
+  if (containersOf(before).every((one) => one.status === 'running' && !needsStart(one))) return before;
   await startStopped(before, docker, report);
-  const started = before.containers.filter(({ status, lostNetwork }) => status === 'exited' && lostNetwork !== true);
+  const started = before.containers.filter(needsStart);
   await Promise.all(started.map(async ({ container }) => awaitAnswer(container, docker)));
   return docker.objects(prefix);
 }

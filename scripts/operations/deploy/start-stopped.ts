@@ -1,7 +1,7 @@
-/** Starts the stopped containers of a cluster. */
+/** Starts the stopped containers of a cluster, and connects those that run without its network. */
 import { commandName } from '../../../base/commands.mjs';
 import { engineFix } from '../../access/docker-errors.js';
-import { containersOf, type ClusterObjects, type Docker } from '../../access/docker.js';
+import { containersOf, needsStart, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
 import { onTheirEngines } from '../../access/engines.js';
 import { UserError } from '../../lib/errors.js';
@@ -42,7 +42,7 @@ export async function startStopped(
         ),
     );
   }
-  const names = stopped.map(({ container }) => container).filter((container) => !stranded.includes(container));
+  const names = containers.filter(needsStart).map(({ container }) => container);
   if (names.length === 0) return;
   await report.step(`started again: ${names.join(', ')}`, async () => docker.start(names));
 }

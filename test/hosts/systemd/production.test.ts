@@ -226,8 +226,13 @@ it('the status names the sysctl for an address that comes after Docker has start
     `systemctl stop docker; ip address delete ${address}; systemctl start docker; ip address add ${address}`,
   );
   expect(problemsIn((await reader.status()).output)).toContain('net.ipv4.ip_nonlocal_bind=1');
+  const pooler = `${prefix}-rw-${machine.id}`;
+  const aliases = `docker inspect --format '{{range .NetworkSettings.Networks}}{{json .Aliases}}{{end}}' ${pooler}`;
+  // Docker 29.0 to 29.9 do this at such a failed start
+  await machine.run(`docker network disconnect ${prefix}-network ${pooler}`);
   await reader.type('npx --no-install pgraft-cluster start');
   await expectWhole();
+  expect(await machine.run(aliases)).toContain(`"${prefix}-rw"`);
 });
 
 it("the status names the poolers that ufw keeps from their own server, and the guide's rule repairs that", async () => {

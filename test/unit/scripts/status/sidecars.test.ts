@@ -85,6 +85,12 @@ describe('the poolers on the status page', () => {
       ok(),
       'pgraft-rw: the container is exited; npm start starts it',
     ],
+    [pooler({ offNetwork: true }), ok(), "pgraft-rw: cut off from the cluster's network; npm start connects it again"],
+    [
+      pooler({ lostNetwork: true }),
+      ok(),
+      'pgraft-rw: its network was removed; npm start recreates the network and the container',
+    ],
     [pooler(), failed('it does not run'), `pgraft-rw: it does not run; ${repair('pgraft-rw')}`],
     [pooler({ status: 'paused' }), ok(), 'pgraft-rw: the container is paused; docker unpause pgraft-rw brings it back'],
     [pooler(), ok('target=\nheld=no\n'), `pgraft-rw: it finds no server; ${repair('pgraft-rw')}`],
@@ -195,6 +201,11 @@ describe('the exporter on the status page', () => {
   });
 });
 
+it('an exporter without its network is not blamed on a firewall', async () => {
+  const view = await readExporter(openEngines(), { exporter: { ...exporter, offNetwork: true } }, healthyView(3));
+  expect(view?.problem).toBe("cut off from the cluster's network; npm start connects it again");
+});
+
 describe('what docker inspect says', () => {
   it('tells the exporter from the servers', () => {
     const inspected = (name: string, label: string, port: number) => ({
@@ -203,7 +214,7 @@ describe('what docker inspect says', () => {
       State: { Status: 'running', StartedAt: '', FinishedAt: '' },
       Config: { Labels: { 'pgraft.cluster': 'pgraft', [label]: '1' } },
       HostConfig: { PortBindings: { [`${port}/tcp`]: [{ HostIp: '127.0.0.1', HostPort: `${port}` }] } },
-      NetworkSettings: {},
+      NetworkSettings: { Networks: { 'pgraft-network': {} } },
     });
     const found = readContainers(
       [inspected('pgraft-exporter', 'pgraft.exporter', 9187), inspected('pgraft-primary', 'pgraft.node', 5432)],

@@ -103,7 +103,14 @@ Cluster is not healthy: 2 of 3 servers up: a majority, but no further server may
     const cut = { status: 'running', health: 'healthy', since: undefined, onNetwork: false };
     const page = statusPage(withNode(healthyView(3), 3, { docker: cut, postgres: silent, raft: noRaft }));
     expect(page).toContain('pgraft-replica2   : not reachable (cut off from the network)');
-    expect(page).toContain('docker network connect pgraft-network pgraft-replica2 brings it back');
+    expect(page).toContain('docker network connect --alias pgraft pgraft-network pgraft-replica2 brings it back');
+  });
+
+  it.each([undefined, 'port is already allocated'])('connects a stopped server before it starts it: %s', (error) => {
+    const docker = { ...exited, onNetwork: false, ...(error !== undefined && { startError: error }) };
+    expect(statusPage(withNode(healthyView(3), 3, { docker, postgres: silent, raft: noRaft }))).toContain(
+      'docker network connect --alias pgraft pgraft-network pgraft-replica2 && docker start pgraft-replica2 brings',
+    );
   });
 
   it('shows what a starting server waits for', () => {
