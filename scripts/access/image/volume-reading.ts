@@ -51,6 +51,13 @@ sed 's/^/marked /' ${newestVersion}/upgrade/marked 2>/dev/null
 /** Succeeds only if images/server/node/volume/checksums.sh has the checksum of that file. */
 const checksumFits = 'grep -qsxF "$(cksum <"$1") ${1##*/}" "${1%/*}/checks"';
 
+/**
+ * Prints `allowed` or `denied`, or nothing if its child has ended by itself. A child that survives holds none of the
+ * request's pipes, for whose end Docker would wait.
+ */
+export const signalTest = `sleep 5 </dev/null >/dev/null 2>&1 3>&- &
+if kill -KILL $! 2>/dev/null; then wait $! 2>/dev/null; echo allowed; elif test -e /proc/$!; then echo denied; fi`;
+
 /** @param verifiersWait as for secretsCommand() */
 export function partCommands(verifiersWait = 0) {
   return {
@@ -66,6 +73,7 @@ export function partCommands(verifiersWait = 0) {
     access: ['pgraft-node', 'access', 'show'],
     state: ['pgraft-node', 'state'],
     secrets: secretsCommand(verifiersWait),
+    signal: ['sh', '-c', signalTest],
   } satisfies Record<string, readonly string[]>;
 }
 

@@ -6,10 +6,12 @@ import type { Marker } from '../../../cluster/marker.js';
 import { mayBeUpgraded } from '../../access/data-versions.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { answering, type Docker } from '../../access/docker.js';
+import type { Engine } from '../../access/engine.js';
 import { hasImage } from '../../access/engines.js';
 import type { Part } from '../../access/image/volume-reading.js';
 import { observe, type Observation } from '../../access/observation.js';
 import { hasMajorityOfRecords } from '../../access/server-records.js';
+import type { Signals } from '../../access/signals.js';
 import { once } from '../../lib/once.js';
 import type { Report } from '../../lib/report.js';
 import type { Findings } from '../../preflight/findings.js';
@@ -19,9 +21,10 @@ import { endsOf } from '../machines/try-ports.js';
 import { hasMajorityOfVersions } from '../shared/version.js';
 import { mayChangeVersion } from '../upgrade/check.js';
 import { readLocalRecord } from '../../state/deploy-record.js';
+import { findSignals } from './signal-check.js';
 import { trySettings } from './trial.js';
 
-const ruleParts = ['records', 'version', 'dataVersion'] as const;
+const ruleParts = ['records', 'version', 'dataVersion', 'signal'] as const;
 
 export type RulePart = (typeof ruleParts)[number];
 
@@ -37,6 +40,8 @@ export interface Survey {
   readonly isBuilt: boolean;
   /** No earlier deploy has tried this image with these settings, this backup store and these machines. */
   readonly isTrialDue: boolean;
+  /** What findSignals() finds at the first call. */
+  readonly signals: () => Promise<ReadonlyMap<Engine, Signals>>;
   /** Starts PostgreSQL with the declared settings at the first call, which needs the image. */
   readonly trial: () => Promise<Findings>;
 }
@@ -81,7 +86,9 @@ export async function surveyOf(found: Pick<Survey, 'cluster' | 'docker' | 'seen'
   const ends = endsOf(cluster, objects, docker);
   const isBuilt = await hasImage(cluster.server.image, answering(docker, objects));
   const isTrialDue = ends.some(({ isNew }) => isNew) || !hasPassedTrial(cluster) || !isBuilt;
-  return { ...found, ends, isBuilt, isTrialDue, trial: once(async () => trySettings(cluster, objects, docker)) };
+  const signals = once(async () => findSignals({ ...found, isBuilt }));
+  const trial = once(async () => trySettings(cluster, objects, docker, await signals()));
+  return { ...found, ends, isBuilt, isTrialDue, signals, trial };
 }
 
 /** Whether the last deploy from this checkout has tried other settings, or another image. */

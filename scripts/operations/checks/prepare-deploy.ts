@@ -31,6 +31,7 @@ import { hasPassedInReview, observeForRules, surveyOf, type PendingDeploy, type 
 import { hold } from '../protection/protect.js';
 import { closeArchivesToRestore, forgetLostCluster } from '../backups/pending-restore.js';
 import { rules, type RuleName } from './rules.js';
+import { checkSignals } from './signal-check.js';
 import { repairLogins, tryStore } from './trial.js';
 import { decide } from '../upgrade/decide.js';
 import { settleUpgrade } from '../upgrade/settle.js';
@@ -118,7 +119,7 @@ async function actBetweenRules(first: Deploy): Promise<void> {
   if (await holdMachinesForRun(cluster, docker)) deploy = await pendingDeploy(deploy);
   const ofMarker = await pass('marker');
   await followMarker(ofMarker, deploy);
-  await pass('leaving');
+  const { remarks: noted } = await pass('signals');
   await holdVolumes(deploy);
   if (isUpgradeUnsettled(deploy.seen)) {
     await settleUpgrade(cluster.prefix, deploy.seen.objects, tools);
@@ -133,6 +134,9 @@ async function actBetweenRules(first: Deploy): Promise<void> {
     deploy = { ...(await pendingDeploy(deploy)), isTrialDue: true };
     // and a volume without a server can be read only with an image
     if (ofMarker.marked?.kind === 'unknown') await followMarker(enforce(await checkMarker(deploy), report), deploy);
+    // and so can a new container be tested
+    const { remarks = [], ...ofSignals } = await checkSignals(deploy);
+    enforce({ ...ofSignals, remarks: remarks.filter((remark) => !noted.includes(remark)) }, report);
   }
   if (deploy.isTrialDue) {
     await tryNewMachines(deploy);

@@ -29,6 +29,7 @@ import { checkHost } from './host-check.js';
 import { checkMarker } from './marker-check.js';
 import { checkOwnBackups } from './own-backups-check.js';
 import type { PendingDeploy } from './pending-deploy.js';
+import { checkSignals } from './signal-check.js';
 import type { Declared, Rule } from './walk-rules.js';
 
 const table = [
@@ -64,6 +65,14 @@ const table = [
     concerns: ({ machines = [] }) => !machines.every(isActive),
     needs: ['machines', 'servers'],
     check: async ({ cluster, docker }: PendingDeploy) => ({ refusals: await markedRefusals(cluster, docker) }),
+  },
+  // before every step that runs PostgreSQL or settles an upgrade, because those hang without signals
+  {
+    name: 'signals',
+    about: "the containers' signals",
+    needs: ['machines', 'servers'],
+    gives: 'machines',
+    check: checkSignals,
   },
   {
     name: 'heartbeat',

@@ -10,6 +10,7 @@ import type { ClusterObjects, Docker } from '../../access/docker.js';
 import type { Engine } from '../../access/engine.js';
 import { declarationRecord } from '../../access/declaration-record.js';
 import { ifMajority, readServerRecords } from '../../access/server-records.js';
+import type { Signals } from '../../access/signals.js';
 import { askArchives, findArchiveOfServers } from '../backups/archive-record.js';
 import { withinLimit } from '../backups/store-files.js';
 import { archiveLines, backupLines, findArchive, wayToStore } from '../backups/backup-settings.js';
@@ -28,20 +29,30 @@ const volumeDeadline = 60_000;
 /** Milliseconds for one trial of a store. A deploy waits less for what can only be a warning. */
 const storeLimits = { inUse: 30_000, new: 240_000 };
 
-/** Starts PostgreSQL in a container of its own, and changes nothing. @throws UserError when Docker does not answer */
+/**
+ * Starts PostgreSQL in a container of its own, and changes nothing.
+ *
+ * @param signals the trial avoids a machine whose containers may send none, because it would hang there
+ * @throws UserError when Docker does not answer
+ */
 export async function trySettings(
   cluster: HookCluster,
   { containers, volumes }: ClusterObjects,
   docker: Docker,
+  signals: ReadonlyMap<Engine, Signals> = new Map(),
 ): Promise<Findings> {
+  const isFit = (engine: Engine) => !isDeepStrictEqual(signals.get(engine), { kind: 'denied', scope: 'container' });
+  const first = activeEngines(docker).engines.find(isFit);
+  if (first === undefined)
+    return merged({ unchecked: ['Whether PostgreSQL starts with these settings: no container may send signals.'] });
   const { image, memory, environment } = cluster.server;
   const input = cluster.reloadable === '' ? '' : `${cluster.reloadable}\n`;
-  const present = cluster.nodes.filter(({ volume }) => volumes.includes(volume));
+  const present = cluster.nodes.filter(({ volume }) => volumes.includes(volume) && isFit(docker.engineOf(volume)));
   // each server has certificates of its own, and without containers only the data tells its version of PostgreSQL
   const tried = /^ssl/m.test(cluster.reloadable) || containers.length === 0 ? present : present.slice(0, 1);
   const trial = { image, command: ['try-settings'] as const, memory, environment };
   for (const volume of tried.length === 0 ? [undefined] : tried.map(({ volume }) => volume)) {
-    const engine = volume === undefined ? docker.engines[0] : docker.engineOf(volume);
+    const engine = volume === undefined ? first : docker.engineOf(volume);
     const mounts = volume === undefined ? [] : [`${volume}:${volumeDirectory}:ro`];
     const failure = await tryOnce({ ...trial, volumes: mounts }, input, engine);
     if (failure !== undefined) return failure;

@@ -1,7 +1,7 @@
 /**
  * Maintenance of one server in the five documented steps: drain clients, switch over, catch up, stop the server and run
- * the command, rejoin. Once the server is stopped, it is always started again. A standby cluster has no primary to switch
- * over from or to catch up with, and leaves those two steps out.
+ * the command, rejoin. Once the server is stopped, it is always started again, unless its machine forbids signals after a
+ * reboot. A standby cluster has no primary to switch over from or to catch up with, and leaves those two steps out.
  */
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../../base/commands.mjs';
@@ -28,10 +28,12 @@ import { settle } from '../shared/settle.js';
 import { switchover } from './switchover.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { answeringObjects } from '../../access/docker.js';
+import type { Engine } from '../../access/engine.js';
+import { deniedSignalsText, type Signals } from '../../access/signals.js';
 import { readPoolers } from '../../status/sidecars.js';
 import { standbyOf } from '../../status/standby.js';
 import { readWholeCluster } from '../../status/standby-records.js';
-import { expectNoShutdown, reboot } from '../machines/reboot.js';
+import { expectNoShutdown, reboot, signalsAfterReboot } from '../machines/reboot.js';
 import { expectSql } from '../shared/expect-sql.js';
 
 const deadlines = { clients: 10_000, caughtUp: 60_000, pooler: 5_000, machine: 900_000 };
@@ -87,6 +89,8 @@ class Maintenance {
   readonly #steps: { title: string; took: number }[] = [];
   #number = 0;
   #follows = false;
+  #hasRebooted = false;
+  #signals: Signals | undefined;
 
   constructor(
     private readonly live: Live,
@@ -152,6 +156,7 @@ class Maintenance {
       throw new InterruptedError(signal, `interrupted: ${node.container} is back, ${backInService(this.#follows)}`);
     }
     if (poolers.length > 0) await this.#awaitPoolers(node, poolers);
+    this.#reportSignals(node);
     if (isFollowed && ended === 0) await expectNoShutdown(docker.engineOf(node.container));
     return { node, status: ended ?? 0, steps: this.#steps, away, ...(this.#follows && { follows: true }) };
   }
@@ -264,6 +269,7 @@ class Maintenance {
       const silence = engine.machine && (await engine.whyUnreachable());
       if (silence !== undefined) return notYet(silence);
       try {
+        if (this.#hasRebooted) await this.#trySignals(engine, container);
         await docker.start([container]);
         return found(true);
       } catch (problem) {
@@ -276,11 +282,29 @@ class Maintenance {
     await waitUntil(`${engine.name} to answer`, started, this.#forMachine(container, progress));
   }
 
+  /** A server without signals could win an election, and then never be promoted. So it stays stopped. */
+  async #trySignals(engine: Engine, container: string): Promise<void> {
+    this.#signals = await signalsAfterReboot(engine, container);
+    if (this.#signals.kind === 'denied' && this.#signals.scope === 'container')
+      throw new UserError(deniedSignalsText(engine, 'container'));
+  }
+
+  /** Call when the server is back. The next machine would get the same fault from its reboot. */
+  #reportSignals({ container }: NodeView): void {
+    const [signals, engine] = [this.#signals, this.live.docker.engineOf(container)];
+    if (signals?.kind === 'unknown')
+      this.options.report.note(`warning: signals could not be tested on ${engine.name}: ${signals.problem}`);
+    if (signals?.kind !== 'denied') return;
+    const rest = this.options.isFollowed === true ? ', and no further server was touched' : '';
+    throw new UserError(`${container} is back${rest}, but ${deniedSignalsText(engine, signals.scope)}`);
+  }
+
   async #reboot({ container }: NodeView): Promise<void> {
     const engine = this.live.docker.engineOf(container);
     await this.#step(`${engine.name} has booted`, async (progress) =>
       reboot(engine, this.#forMachine(container, progress)),
     );
+    this.#hasRebooted = true;
   }
 
   #forMachine(container: string, progress: (line: string) => void): WaitOptions {

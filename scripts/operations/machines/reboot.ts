@@ -2,6 +2,7 @@
 import { UnreachableError } from '../../access/docker-errors.js';
 import type { Engine } from '../../access/engine.js';
 import { readBoot, readLogin } from '../../access/machine-facts.js';
+import { trySignals, type Signals } from '../../access/signals.js';
 import { loginCommand } from '../../access/ssh-command.js';
 import { caught, UserError } from '../../lib/errors.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
@@ -52,6 +53,13 @@ export async function expectNoShutdown(engine: Engine): Promise<void> {
   throw new UserError(
     `${engine.name} is about to shut down, so no further server was touched; your command after -- seems to have ordered a reboot, which maintain cannot wait for. When the machine is back, leave the reboot out of your command, and use --reboot, so that maintain reboots each machine itself and waits for it`,
   );
+}
+
+/** A new kernel may forbid signals. Tests them with the image of `container`, which need not run. @throws UnreachableError */
+export async function signalsAfterReboot(engine: Engine, container: string): Promise<Signals> {
+  const [server] = await engine.containers({ name: [`^/?${container}$`] });
+  if (server === undefined) return { kind: 'unknown', problem: `${container} is missing` };
+  return trySignals(engine, server.image);
 }
 
 /** Returns when the machine answers with another boot: `reboot` ends while the old one still does. @throws UserError */

@@ -128,7 +128,7 @@ export const suites: readonly Suite[] = [
   {
     name: 'servers',
     tests: [
-      ...inside('extension/node', 'image packages try-settings try-tls umask'),
+      ...inside('extension/node', 'image packages signals try-settings try-tls umask'),
       ...inside('extension/server', 'bad-input sql-page subscription'),
       ...inside('extension/net', 'detection dial'),
       ...inside('faults', 'strangers worker-slots'),

@@ -7,7 +7,7 @@ import { clusterLabel, definitionLabel, hostPorts, nodeLabel } from '../../../cl
 import { reportVariable } from '../../../cluster/report-replicas.js';
 import { holderLabels } from '../../../scripts/access/protection.js';
 import type { Transport } from '../../../scripts/access/transport.js';
-import { partCommands, type Part } from '../../../scripts/access/image/volume-reading.js';
+import { partCommands, signalTest, type Part } from '../../../scripts/access/image/volume-reading.js';
 import { systemClock } from '../../../scripts/lib/clock.js';
 import { messageOf } from '../../../scripts/lib/errors.js';
 import type { Ended } from '../../../scripts/lib/shell.js';
@@ -35,6 +35,7 @@ export function transportOf(world: FakeWorld): Transport {
     spawn(args) {
       if (args.at(-1) === 'session') return session(world, world.server(args[2]));
       if (args[0] === 'exec') return relayed(world, world.server(args[2]), args.slice(3));
+      if (args.at(-1) === signalTest) return signalTester(world);
       return args.includes('--name') ? lock() : storeReader(world, args);
     },
     // it declines TLS; FakeWorld answers for pg
@@ -75,6 +76,7 @@ function inspect({ node, condition, site: { cluster } }: FakeServer) {
 function docker(world: FakeWorld, args: readonly string[], input: string): string | Partial<Ended> {
   const [verb, ...rest] = args;
   const after = (option: string) => args[args.indexOf(option) + 1] ?? '';
+  if (verb === 'exec' && rest[1] === testerId) return world.signals.exec;
   if (verb === 'exec') {
     const server = world.server(rest[1]);
     if (server.condition === 'running' && / (ba)?sh$/.test(rest.join(' '))) return wholeReading(world, server, input);
@@ -168,6 +170,17 @@ function lock(): ChildProcess {
   const child = childOf(new PassThrough().resume(), () => undefined);
   child.stdin.on('finish', () => child.emit('close'));
   child.stdout.write('held\n');
+  return child as unknown as ChildProcess;
+}
+
+const testerId = '5167a1';
+
+/** The temporary container that tests a signal. */
+function signalTester(world: FakeWorld): ChildProcess {
+  world.requests.push({ kind: 'container' });
+  const child = childOf(new PassThrough().resume(), () => undefined);
+  child.stdin.on('finish', () => child.emit('close'));
+  child.stdout.write(`${testerId} ${world.signals.container}\n`);
   return child as unknown as ChildProcess;
 }
 

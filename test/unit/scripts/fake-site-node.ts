@@ -5,6 +5,7 @@ import { lsnOf, positionOf } from '../../../scripts/lib/lsn.js';
 import { verifierOf } from '../../../scripts/lib/verifier.js';
 import { archiveIn, Failure, type FakeArchive, type FakeServer } from './fake-site.js';
 import { dataVersionLines, decideUpgrade } from './fake-site-upgrade.js';
+import { signalTest } from '../../../scripts/access/image/volume-reading.js';
 import type { FakeWorld } from './fake-world.js';
 import { stateLines } from './fakes.js';
 import { entry, facts, reloadableFile } from './operations/server-facts.js';
@@ -62,6 +63,7 @@ export function execute(world: FakeWorld, server: FakeServer, command: readonly 
   if (path.endsWith('/version'))
     return value === '' ? (files.get(path) ?? '') : change('record version', () => files.set(path, value));
   if (path.endsWith('/verification.json')) return change('verified');
+  if (script === signalTest) return world.signals.exec;
   if (script.includes('formation.consumed')) return heldSecrets(server);
   if (script.includes('upgrade/marked')) return dataVersionLines(server);
   if (script.includes('repo-put')) return putInStore(world, server, input);

@@ -68,6 +68,8 @@ export class FakeWorld {
   rehearse = () => '1000';
   /** The libraries and the scripts of extensions in the image. */
   readonly filesOf18: string[] = [];
+  /** What the test of a signal prints in a new container, and through `docker exec`. */
+  readonly signals = { container: 'allowed', exec: 'allowed' };
   /** Of the one disk that all servers share. */
   freeBytes = 2 ** 40;
   /** After a forced promotion, both sites may. */

@@ -8,5 +8,16 @@ export async function pendingDeploy(
 ): Promise<PendingDeploy> {
   const seen = await observe(given.cluster.prefix, given.docker, { onlyRunning: true });
   const trial = async () => Promise.resolve(merged());
-  return { seen, ofMachines: merged(), ends: [], isBuilt: true, isTrialDue: false, trial, deleted: [], ...given };
+  const signals = async () => Promise.resolve(new Map());
+  return {
+    signals,
+    seen,
+    ofMachines: merged(),
+    ends: [],
+    isBuilt: true,
+    isTrialDue: false,
+    trial,
+    deleted: [],
+    ...given,
+  };
 }

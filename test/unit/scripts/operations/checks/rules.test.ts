@@ -141,6 +141,36 @@ describe('the rules as they are', () => {
   });
 });
 
+describe('a machine that forbids signals', () => {
+  it.each([
+    ['in whole containers', 'denied', "a container's processes may not signal each other"],
+    ['after docker exec', 'allowed', 'a process of "docker exec" may not signal its child'],
+  ])('%s is refused in the same words on both sides', async (_, container, cause) => {
+    const world = new FakeWorld();
+    const { hooks, review } = await edited(world);
+    Object.assign(world.signals, { container, exec: 'denied' });
+    const trials = vi.spyOn(Engine.prototype, 'runContainer');
+    expect((await review())?.cares[0]).toContain(cause);
+    await expect(hooks()).rejects.toThrow(new RegExp(`^no server was changed: .*${cause}.* 29\\.10\\.1`));
+    expect(trials).not.toHaveBeenCalled();
+    expect(world.changes).toEqual([]);
+  });
+
+  it('is refused before the trial, if only the new image can show that', async () => {
+    const world = new FakeWorld();
+    const { hooks } = await edited(world);
+    world.site('pgraft').server(3).condition = 'removed';
+    world.signals.container = 'denied';
+    const hasImage = vi.spyOn(Engine.prototype, 'hasImage').mockResolvedValue(false);
+    const build = vi.spyOn(Engine.prototype, 'build').mockImplementation(async () => {
+      hasImage.mockResolvedValue(true);
+      return Promise.resolve({ ok: true, log: '' });
+    });
+    await expect(hooks()).rejects.toThrow('may not signal each other');
+    expect(build).toHaveBeenCalledOnce();
+  });
+});
+
 describe('a deploy of work_mem', () => {
   async function sameVersion(world: FakeWorld) {
     const site = world.addCluster('pgraft');

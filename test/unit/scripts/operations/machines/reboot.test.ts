@@ -1,11 +1,17 @@
 import { execFileSync } from 'node:child_process';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { UnreachableError } from '../../../../../scripts/access/docker-errors.js';
+import { trySignals, type Signals } from '../../../../../scripts/access/signals.js';
 import { maintain } from '../../../../../scripts/operations/leader/maintain.js';
 import { expectNoShutdown, expectRebootable, reboot } from '../../../../../scripts/operations/machines/reboot.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { dockerOver, threeMachines } from '../../fake-machines.js';
 import { fakeClock, idleEngines, ok, silentReport } from '../../fakes.js';
+
+vi.mock(import('../../../../../scripts/access/signals.js'), async (original) => ({
+  ...(await original()),
+  trySignals: vi.fn(),
+}));
 
 /** Gives the next of `items` each time, and then stays at the last. */
 const inTurn =
@@ -18,6 +24,7 @@ function rebooting(boots: (string | undefined)[], answer: string | undefined, do
   const next = inTurn(boots);
   const [engine] = dockerOver(threeMachines, (_, command) => {
     if (command.startsWith('version')) return '28.0.0';
+    if (command.startsWith('ps')) return 'pgraft-replica1\tid\texited\timage:1';
     const isOrder = command.includes('reboot');
     const boot = isOrder ? undefined : next();
     done.push(isOrder ? 'reboot' : (boot ?? 'down'));
@@ -113,7 +120,9 @@ describe('maintain on a machine', () => {
     answer = 'status=0',
     starts = [] as Error[],
     pooled = false,
+    signals = { kind: 'allowed' } as Signals,
   }) {
+    vi.mocked(trySignals).mockResolvedValue(signals);
     const { engine, done } = rebooting(['old', 'old', undefined, 'new'], answer);
     const { opened } = fakeLive(3, (text) => {
       if (text.includes('as sessions')) return [{ sessions: 0, now: '2026-01-02' }];
@@ -148,7 +157,10 @@ describe('maintain on a machine', () => {
       start: async () => act('start', starts.shift()),
     };
     const run = async () => act('patch').then(() => status);
-    const options = { node: 'replica1', command: ['patch'], run, reboots, report: silentReport() };
+    const note = (line: string) => {
+      if (line.startsWith('warning')) done.push(line);
+    };
+    const options = { node: 'replica1', command: ['patch'], run, reboots, report: { ...silentReport(), note } };
     await maintain({ ...opened, docker }, options).catch((error: unknown) => done.push(`(${String(error)})`));
     return done.join(' ');
   }
@@ -157,6 +169,21 @@ describe('maintain on a machine', () => {
   it.each<[string, Parameters<typeof maintained>[0], RegExp]>([
     ['starts the server after the new boot', { reboots: true }, /^stop patch old reboot old down new start$/],
     ['starts a pooler that Docker has not started after the boot', { reboots: true, pooled: true }, /new start start$/],
+    [
+      'leaves the server stopped if containers may send no signal after the boot',
+      { reboots: true, signals: { kind: 'denied', scope: 'container' } },
+      /new \(.*on machine 1.* may not signal each other.*29\.10\.1.*start brings it back\)$/,
+    ],
+    [
+      'starts the server, and fails, if only docker exec may send none',
+      { reboots: true, signals: { kind: 'denied', scope: 'exec' } },
+      /new start \(.*pgraft-replica1 is back, but on machine 1.*"docker exec"/,
+    ],
+    [
+      'only warns if signals cannot be tested',
+      { reboots: true, signals: { kind: 'unknown', problem: 'no space' } },
+      /new start warning: signals could not be tested on machine 1.*: no space$/,
+    ],
     ['does not reboot after a command that failed', { reboots: true, status: 3 }, /^stop patch start$/],
     ['starts the server after a refused reboot', { reboots: true, answer: 'status=1' }, /reboot start \(.*refuses/],
     ['tries the start again while the machine goes down', { starts: [cut, cut] }, /^stop patch start start start$/],
