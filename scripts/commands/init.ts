@@ -13,7 +13,8 @@ const list = (text: string, earlier?: string) => (earlier === undefined ? text :
 
 export const command = openCommand('init')
   .description(
-    'Write the files of an app that declares a cluster. Without --name, it asks for the name, the machines and the bucket. ' +
+    'Write the files of an app that declares a cluster. Without --name, it asks for the name, the machines, the bucket, ' +
+      "the place of Terraform's state and the heartbeat. " +
       'It overwrites no file, and deploys nothing.',
   )
   .option('--name <name>', "the cluster's name, such as shop-db")
@@ -34,8 +35,9 @@ export const command = openCommand('init')
   )
   .option(
     '--backend <url>',
-    "keep Terraform's state in s3://<bucket>, in the store of the backups, or in an HTTP backend, at <url>/<name>",
+    "where Terraform keeps its state: s3://<bucket> in the backups' store, an HTTP backend's URL, or by default local",
   )
+  .option('--heartbeat <answer>', 'yes if the cluster is to call a URL while it is well; by default no')
   .option('--ci <service>', 'also write the workflow for github or gitlab; it needs --hosts and --backend')
   .addHelpText(
     'after',

@@ -2,6 +2,8 @@
 import { registryVersion } from '../../base/docker-provider.mjs';
 import { sshTarget, type Machine } from '../../cluster/hosts.js';
 import { s3Store, uriStyleOf } from '../../cluster/settings/backup.js';
+import { variableFor } from '../../cluster/settings/heartbeat.js';
+import { storeCaFile } from './store-ca.js';
 import type { Project } from './values.js';
 
 const lineWidth = 120;
@@ -35,10 +37,9 @@ export function stackOf({ hosts }: Project): string {
 export function mainTs(project: Project): string {
   const isLocal = project.hosts === undefined;
   const isIdTaken = takenIds.includes(project.name);
-  const { backend, certificate } = project;
+  const { backend, heartbeat = false } = project;
   const backends = backend === undefined ? [] : [backend.kind === 's3' ? 'S3Backend' : 'HttpBackend'];
   return [
-    ...(backend?.kind === 's3' && certificate !== undefined ? ["import { resolve } from 'node:path';"] : []),
     `import { ${['App', ...backends, 'TerraformStack'].join(', ')} } from 'cdktf';`,
     ...(isLocal ? ["import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';"] : []),
     "import { PgraftCluster } from 'pgraft-cluster';",
@@ -50,6 +51,7 @@ export function mainTs(project: Project): string {
     `new PgraftCluster(stack, ${literal(isIdTaken ? `${project.name}-cluster` : project.name)}, {`,
     ...(isIdTaken ? [`  prefix: ${literal(project.name)},`] : []),
     ...indented(propLines(project)),
+    ...(heartbeat ? [`  heartbeat: '${variableFor(project.name)}', // the variable that has the URL`] : []),
     '});',
     'app.synth();',
     '',
@@ -92,8 +94,10 @@ function bucketBackendLines(bucket: string, { name, endpoint, region, certificat
       `key: ${literal(`${name}.tfstate`)},`,
       `region: ${literal(store.region)},`,
       `endpoints: ${objectOf({ s3: `https://${store.endpoint}` })},`,
-      // Terraform runs in the directory of the synthesized stack
-      ...(certificate === undefined ? [] : [`customCaBundle: resolve(${literal(certificate)}),`]),
+      // with an absolute path, Terraform would take a moved checkout for a change of the backend
+      ...(certificate === undefined
+        ? []
+        : [`customCaBundle: '../../../${storeCaFile}', // Terraform runs in cdktf.out/stacks/<stack>`]),
       ...(uriStyleOf(store) === 'path' ? ['usePathStyle: true,'] : []),
       "// Terraform then needs nothing but the store, which need not be Amazon's.",
       'skipCredentialsValidation: true,',
@@ -105,6 +109,7 @@ function bucketBackendLines(bucket: string, { name, endpoint, region, certificat
     '});',
     '// The lock needs Terraform 1.10 and a store with conditional writes. CDKTF has no prop for it.',
     "stack.addOverride('terraform.backend.s3.use_lockfile', true);",
+    "stack.addOverride('terraform.required_version', '>= 1.10');",
   ];
 }
 
@@ -131,7 +136,7 @@ function hostsLines(machines: readonly Machine[]): string[] {
 function backupLines({ bucket, endpoint, region, certificate, recipients = [] }: Project): string[] {
   if (bucket === undefined) return [];
   const props = [
-    `s3: ${objectOf({ bucket, endpoint, region, certificate })},`,
+    `s3: ${objectOf({ bucket, endpoint, region, certificate: certificate && storeCaFile })},`,
     `recipients: [${recipients.map(literal).join(', ')}],`,
   ];
   return ['backup: {', ...indented(props), '},'];

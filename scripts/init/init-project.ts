@@ -10,6 +10,7 @@ import { makeChange, newFile, type Change } from './changes.js';
 import { firewallPaths, firewallRules, firewallUnit } from './firewall.js';
 import { nextSteps } from './next-steps.js';
 import { withAnswers, type Ask } from './questions.js';
+import { storeCaChange } from './store-ca.js';
 import { completed, readFlags, type Flags, type Project } from './values.js';
 import { workflowOf, workflowPaths } from './workflow.js';
 
@@ -21,7 +22,9 @@ import { workflowOf, workflowPaths } from './workflow.js';
 export async function initProject(directory: string, flags: Flags, ask?: Ask): Promise<string> {
   const given = readFlags(flags);
   const packageFile = readPackageFile(directory);
-  const project = completed(given.name === undefined && ask !== undefined ? await withAnswers(given, ask) : given);
+  const project = completed(
+    given.name === undefined && ask !== undefined ? await withAnswers(given, ask, directory) : given,
+  );
   const needsKey = project.bucket !== undefined && project.recipients === undefined;
   const key: Recipients | undefined = needsKey ? await recipientsFor(directory) : undefined;
   const bindings = project.hosts === undefined ? ['@cdktf/provider-docker'] : [];
@@ -50,11 +53,12 @@ export async function initProject(directory: string, flags: Flags, ask?: Ask): P
 }
 
 function newFiles(directory: string, project: Project): Change[] {
-  const { hosts = [], firewall, ci } = project;
+  const { hosts = [], certificate, firewall, ci } = project;
   return [
     newFile(directory, 'main.ts', mainTs(project)),
     newFile(directory, 'cdktf.json', cdktfJson, runsApp),
     newFile(directory, 'tsconfig.json', tsconfigJson, () => true),
+    ...(certificate === undefined ? [] : [storeCaChange(directory, certificate)]),
     ...(firewall === undefined
       ? []
       : [

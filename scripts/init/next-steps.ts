@@ -1,5 +1,6 @@
 /** What the user has to do after `init`. Pure. */
 import { installedProgram } from '../../base/commands.mjs';
+import { variableFor } from '../../cluster/settings/heartbeat.js';
 import { keyFile } from './age-key.js';
 import { firewallPaths } from './firewall.js';
 import type { Project } from './values.js';
@@ -26,12 +27,24 @@ export function nextSteps(project: Project, circumstances: Circumstances): strin
   return [...warningsOf(project, circumstances), 'Next steps:', ...steps, '', `The manual is in ${manual}docs/.`];
 }
 
-function warningsOf({ hosts, bucket, ci }: Project, { manager }: Circumstances): string[] {
+function warningsOf({ hosts, bucket, backend, heartbeat, ci }: Project, { manager }: Circumstances): string[] {
   if (hosts === undefined) return [];
   return [
     ...(hosts.length < 3 ? ['Warning: with fewer than three machines, the loss of one stops all writes.', ''] : []),
     ...(bucket === undefined
       ? ['Warning: this cluster has no backups. To add them, see docs/guide/backups.md.', '']
+      : []),
+    ...(heartbeat === true
+      ? []
+      : [
+          'Warning: without a heartbeat, nothing tells you of a dead server. See docs/guide/monitoring.md#a-heartbeat.',
+          '',
+        ]),
+    ...(backend === undefined
+      ? [
+          "Warning: Terraform's state will be a file on this computer, so nobody else can deploy. See docs/guide/team.md.",
+          '',
+        ]
       : []),
     ...(ci !== undefined && manager !== 'npm'
       ? [
@@ -45,22 +58,29 @@ function warningsOf({ hosts, bucket, ci }: Project, { manager }: Circumstances):
 
 /** Each is a sentence, followed by its commands. */
 function stepsOf(project: Project, { manager, hasNewPackages, hasKey, isPackageOutside }: Circumstances): string[][] {
-  const { hosts, bucket, firewall, backend, ci } = project;
+  const { name, hosts, bucket, firewall, backend, heartbeat = false, ci } = project;
   const variables = [
     ...(bucket === undefined ? [] : ['PGRAFT_S3_KEY', 'PGRAFT_S3_SECRET']),
     ...(backend?.kind === 'http' ? ['TF_HTTP_USERNAME', 'TF_HTTP_PASSWORD'] : []),
     ...(backend?.kind === 's3' ? ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'] : []),
+    ...(heartbeat ? [variableFor(name)] : []),
   ];
   const ports =
     firewall === undefined
       ? "Close the machines' ports, which are open to all who reach them. init writes the rules if you add --firewall."
       : `Install ${firewallPaths.rules} and ${firewallPaths.unit} on each machine.`;
-  const deploy = [...variables.map((name) => `${name}=…`), installedProgram, 'deploy'].join(' ');
+  const deploy = [...variables.map((variable) => `${variable}=…`), installedProgram, 'deploy'].join(' ');
   return [
     hasNewPackages && ['Install the packages that were added to package.json:', `${manager} install`],
     hosts !== undefined && ['Install Docker on each machine. See docs/guide/production.md#1-prepare-the-machines.'],
     hosts !== undefined && [`${ports} See docs/guide/production.md#2-close-the-ports.`],
     bucket !== undefined && [`Create the bucket ${bucket} and its S3 keys. See docs/guide/bucket.md.`],
+    backend?.kind === 's3' && [
+      `Create the bucket ${backend.bucket} for Terraform's state, with S3 keys of its own. See docs/guide/team.md#the-state-in-a-bucket.`,
+    ],
+    heartbeat && [
+      `Create a check that expects a call every minute. Its URL is the value of ${variableFor(name)}. See docs/guide/monitoring.md#a-heartbeat.`,
+    ],
     hasKey && [
       `Copy ${keyFile} to a safe place, and overwrite no older key there. Git ignores it, and you need it to recover from the loss of all servers.`,
     ],
@@ -71,10 +91,17 @@ function stepsOf(project: Project, { manager, hasNewPackages, hasKey, isPackageO
       ],
     ci !== undefined && ['Make sure that the CI runners can reach the machines by SSH.'],
     ci !== undefined && [
-      'Create two logins in the backend: "review", which can only read the state, and "deploy", which can write and lock it.',
+      backend?.kind === 's3'
+        ? `Create a second pair of keys for ${backend.bucket}, which can only read it. Pull requests get that pair.`
+        : 'Create two logins in the backend: "review", which can only read the state, and "deploy", which can write and lock it.',
     ],
     ci !== undefined && ['Give the workflow its secrets. See docs/guide/team.md#2-give-the-secrets-to-main-alone.'],
     ci !== undefined && ['Commit the files, and push them to the branch main. The workflow then creates the cluster.'],
     ['Look at its status:', `${installedProgram} status`],
+    // a drill needs a standby to take over, and a majority while it takes one server away
+    (hosts === undefined || hosts.length >= 3) && [
+      'Before real data goes in, see that the cluster survives faults:',
+      `${installedProgram} drill --faults${hosts === undefined ? '' : ' --reboot'}`,
+    ],
   ].filter((step) => step !== false);
 }

@@ -23,22 +23,26 @@ interface AllValues {
   readonly bucket: string;
   readonly endpoint: string;
   readonly region: string;
-  /** The path of the store's CA certificate, from the app's directory. */
+  /** The path of the user's file with the store's CA certificate. */
   readonly certificate: string;
   readonly recipients: readonly string[];
   /** The clients' networks. */
   readonly firewall: readonly string[];
-  readonly backend: Backend;
+  readonly backend: Backend | typeof localState;
+  readonly heartbeat: boolean;
   readonly ci: Service;
 }
 
 export type Flag = keyof AllValues;
 export type Flags = { readonly [F in Flag]?: string };
 export type Values = Partial<AllValues>;
-export type Project = Values & Pick<AllValues, 'name'>;
+export type Project = Omit<Values, 'backend'> & Pick<AllValues, 'name'> & { readonly backend?: Backend };
 
 /** In place of a bucket, it is the user's choice to have no backups. */
 export const noBucket = 'none';
+
+/** In place of a backend, it is the user's choice to keep Terraform's state in a file. */
+export const localState = 'local';
 
 /** Each throws a SettingsError whose mistakes have the value, the cause and the fix. */
 const readers: { readonly [F in Flag]: (text: string) => AllValues[F] } = {
@@ -51,6 +55,7 @@ const readers: { readonly [F in Flag]: (text: string) => AllValues[F] } = {
   recipients: (text) => parsed(recipientList, readList(text), ([index]) => readList(text)[Number(index)] ?? text),
   firewall: readNetworks,
   backend: readBackend,
+  heartbeat: readHeartbeat,
   ci: (text) =>
     text === 'github' || text === 'gitlab' ? text : refuse(text, 'no such service; choose github or gitlab'),
 };
@@ -91,8 +96,12 @@ export function readValue(flag: Flag, text: string): Values {
 }
 
 /** @throws SettingsError if a value lacks another one */
-export function completed({ name, bucket, ...others }: Values): Project {
-  const values = { ...others, ...(bucket !== undefined && bucket !== noBucket && { bucket }) };
+export function completed({ name, bucket, backend, ...others }: Values): Project {
+  const values = {
+    ...others,
+    ...(bucket !== undefined && bucket !== noBucket && { bucket }),
+    ...(backend !== undefined && backend !== localState && { backend }),
+  };
   const mistakes = (Object.keys(values) as Flag[]).flatMap((flag) =>
     Object.entries(needs[flag] ?? {})
       .filter(([needed]) => !(needed in values))
@@ -123,10 +132,10 @@ export function endpointMistakes({ bucket, endpoint = '' }: Values): string[] {
   return [mistake(endpoint, `the host of the bucket ${first}, not that of its store; write ${store}`)];
 }
 
-function backendMistakes({ backend, bucket }: Values): string[] {
-  if (backend?.kind !== 's3') return [];
+export function backendMistakes({ backend, bucket }: Values): string[] {
+  if (backend === localState || backend?.kind !== 's3') return [];
   const text = `s3://${backend.bucket}`;
-  if (bucket === undefined)
+  if (bucket === undefined || bucket === noBucket)
     return [
       mistake(
         text,
@@ -178,7 +187,8 @@ function readNetworks(text: string): readonly string[] {
   return normalized(ranges);
 }
 
-function readBackend(text: string): Backend {
+function readBackend(text: string): AllValues['backend'] {
+  if (text === localState) return text;
   const isBucket = /^s3:/i.test(text);
   // it may have a password or a token, so the message does not repeat it
   if (/[@?#]/.test(text))
@@ -193,8 +203,19 @@ function readBackend(text: string): Backend {
     refuse(text, "not a bucket's name alone, without a dot or a path; write one such as s3://shop-state");
   }
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text))
-    refuse(text, 'neither a bucket nor an HTTP backend; write s3://shop-state or https://state.example.com');
+    refuse(
+      text,
+      `neither a bucket nor an HTTP backend; write s3://shop-state, https://state.example.com or ${localState}`,
+    );
   return { kind: 'http', url: new URL(text).href.replace(/\/+$/, '') };
+}
+
+function readHeartbeat(text: string): boolean {
+  if (/^(y|yes|n|no)$/i.test(text)) return /^y/i.test(text);
+  // it may be the URL, so the message does not repeat it
+  throw new SettingsError([
+    "must be yes or no; the heartbeat's URL is a secret, which you give to the deploy in a variable that init names",
+  ]);
 }
 
 /** The settings leave it to the store to refuse a URL such as s3://shop/backups, which is late for a new project. */
@@ -216,6 +237,6 @@ function refuse(text: string, cause: string): never {
   throw new SettingsError([mistake(text, cause)]);
 }
 
-function mistake(text: string, cause: string): string {
+export function mistake(text: string, cause: string): string {
   return `${JSON.stringify(cut(text))}: ${cause}`;
 }

@@ -288,7 +288,13 @@ describe('init', () => {
     expect(team.read('plan.md')).toContain('creates cluster shop');
     expect(team.stack('production')).toContain('ssh://deploy@db3');
 
-    // one run of the compiler for both
+    const inBucket = newProject();
+    await inBucket.succeed(
+      `${program} init --name shop --hosts 10.0.0.1 --bucket shop --endpoint s3.example.com --backend s3://states --heartbeat yes`,
+    );
+
+    // one run of the compiler for all three
+    writeFileSync(join(team.folder, 'in-bucket.ts'), inBucket.read('main.ts'));
     writeFileSync(join(team.folder, 'local.ts'), local.read('main.ts'));
     await team.succeed('node_modules/.bin/tsc');
     const linted = await run('node', ['--import', 'tsx', 'test/tiers/actionlint.ts', workflow], { cwd: repository });

@@ -18,14 +18,16 @@ import { parse } from 'yaml';
 import { initProject } from '../../../scripts/init/init-project.js';
 import type { Flags } from '../../../scripts/init/values.js';
 import { messageOf } from '../../../scripts/lib/errors.js';
+import { issued } from '../../support/certificates.js';
 import { stepsOf } from '../../support/ci-jobs.js';
-import { blockIn } from '../../support/page-blocks.js';
+import { blockIn, blocksIn } from '../../support/page-blocks.js';
 import { mustRun } from '../../support/shell.js';
 import { run } from './run-program.js';
 
 const example = join(import.meta.dirname, '../../../examples/deploy-from-ci');
 const privateKey = await generateIdentity();
 const publicKey = await identityToRecipient(privateKey);
+const identity = await issued();
 
 const local = { name: 'shop-db' };
 const production = { name: 'shop', hosts: 'root@10.0.0.1,root@10.0.0.2,root@10.0.0.3', bucket: 'none' };
@@ -65,9 +67,9 @@ async function refusalOf(flags: Flags): Promise<string> {
   return message;
 }
 
-/** Those of the init in the first console block under that heading. */
+/** Those of the init that asks nothing, in a console block under that heading. */
 function flagsIn(page: string, heading: string): Flags {
-  const [, line = ''] = / init (.*)/.exec(blockIn(page, heading).replaceAll('\\\n', '')) ?? [];
+  const [, line = ''] = / init (--name .*)/.exec(blocksIn(page, heading).join('').replaceAll('\\\n', '')) ?? [];
   const args = line.replaceAll(/(--\w+) +/g, '$1=').split(/ +/);
   return { ...parseArgs({ args, strict: false }).values };
 }
@@ -132,6 +134,35 @@ describe('what init writes', () => {
     const options = (main: string) => /new HttpBackend\(\w+, \{([^]*?)\}\);/.exec(main)?.[1]?.replaceAll(' ', '');
     expect(options(read('main.ts'))).toBe(options(readFileSync(join(example, 'main.ts'), 'utf8')) ?? 'none');
     expect(read('main.ts')).toContain("const address = 'https://state.example.com/shop';");
+  });
+
+  it("has the state in a bucket of the backups' store, with a lock", async () => {
+    await init({ ...withBucket, endpoint: 'minio.example.com:9000', region: 'home', backend: 's3://states/' });
+    expect(read('main.ts')).toContain(
+      "bucket: 'states',\n  key: 'shop.tfstate',\n  region: 'home',\n" +
+        "  endpoints: { s3: 'https://minio.example.com:9000' },\n  usePathStyle: true,\n",
+    );
+    expect(read('main.ts')).toContain("stack.addOverride('terraform.backend.s3.use_lockfile', true);");
+  });
+
+  it("addresses the state's bucket at Amazon as the backups do", async () => {
+    await init({ ...withBucket, endpoint: 's3.eu-west-1.amazonaws.com', backend: 's3://states' });
+    expect(read('main.ts')).toContain("  region: 'eu-west-1',\n");
+    expect(read('main.ts')).not.toContain('usePathStyle');
+  });
+
+  it("has a copy of the store's CA, for the backups and for the state", async () => {
+    write('downloads/ca.crt', identity.authority);
+    await init({ ...withBucket, certificate: join(directory, 'downloads/ca.crt'), backend: 's3://states' });
+    expect(read('store-ca.pem')).toBe(identity.authority);
+    expect(read('main.ts')).toMatch(/customCaBundle: '(\.\.\/){3}store-ca.pem'[^]*certificate: 'store-ca.pem' \}/);
+    const again = await init({ ...withBucket, certificate: 'store-ca.pem', backend: 's3://states' });
+    expect(again).not.toMatch(/^created/m);
+  });
+
+  it("names the variable of the cluster's own heartbeat", async () => {
+    await init({ ...production, name: 'shop-db', heartbeat: 'yes' });
+    expect(read('main.ts')).toContain("\n  heartbeat: 'SHOP_DB_HEARTBEAT_URL',");
   });
 
   it.each([
@@ -319,8 +350,22 @@ describe('a wrong value', () => {
     [{ ...local, region: 'eu-west-1' }, '--region needs --bucket'],
     [{ ...local, firewall: '10.0.1.0/24' }, '--firewall needs --hosts'],
     [{ ...production, ci: 'github' }, '--ci needs --backend'],
+    [{ ...everything, backend: 'local' }, '--ci needs --backend'],
+    [{ ...production, certificate: 'ca.pem' }, '--certificate needs --bucket'],
+    [{ ...withBucket, certificate: 'ca.pem' }, '--certificate "ca.pem": there is no such file'],
+    [{ ...withBucket, certificate: 'package.json' }, 'the file has no certificate'],
   ])('is refused: %#', async (flags, message) => {
     expect(await refusalOf(flags)).toContain(message);
+  });
+
+  it("is a CA's file that also has a private key", async () => {
+    write('ca.pem', identity.authority + identity.key);
+    expect(await refusalOf({ ...withBucket, certificate: 'ca.pem' })).toContain('the file has a private key');
+  });
+
+  it("is the heartbeat's URL, which is not repeated", async () => {
+    const message = await refusalOf({ ...production, heartbeat: 'https://checks.example.com/hunter2' });
+    expect(message).toMatch(/^--heartbeat must be yes or no(?!.*hunter2)/);
   });
 
   it('is reported with the others, and without the password in it', async () => {
@@ -342,23 +387,63 @@ describe('on a terminal', () => {
   }
 
   it('it asks again after a wrong answer, and writes what the flags would', async () => {
-    const asked = await answer({}, 'Shop', 'shop', production.hosts, 'shop', '', 's3.example.com', '');
+    const asked = await answer(
+      {},
+      'Shop',
+      'shop',
+      production.hosts,
+      'shop',
+      '',
+      's3.example.com',
+      '',
+      '',
+      'local',
+      'no',
+    );
     expect(asked[1]).toMatch(/^"Shop": has capital letters.*\nWhat is the name/);
     expect(await init(withBucket)).not.toMatch(/^created/m);
   });
 
   it('it does not ask for what a flag has given', async () => {
-    await answer({ hosts: production.hosts, firewall: '10.0.1.0/24' }, 'shop', 'none');
+    await answer(
+      { hosts: production.hosts, firewall: '10.0.1.0/24', backend: 'local', heartbeat: 'no' },
+      'shop',
+      'none',
+    );
     expect(read('firewall/pgraft.nft')).toContain('10.0.0.3');
   });
 
   it('an empty answer leaves out the backups only on this computer', async () => {
-    const asked = await answer({}, 'shop', production.hosts, '', 'shop', 'shop.s3.example.com', 's3.example.com', '');
+    const store = ['shop.s3.example.com', 's3.example.com', '', ''];
+    const asked = await answer({}, 'shop', production.hosts, '', 'shop', ...store, '', '');
     expect(asked[3]).toMatch(/^"": empty.*\n.*answer none/);
     expect(asked[5]).toContain('the host of the bucket shop');
     rmSync(join(directory, 'main.ts'));
     await answer({}, 'shop', '', '');
     expect(read('main.ts')).not.toContain('backup');
+  });
+
+  it('empty answers give machines a shared state and a heartbeat', async () => {
+    await answer({}, 'shop', production.hosts, 'shop', 's3.example.com', '', '', '', '');
+    const printed = await init({ ...withBucket, backend: 's3://shop-state', heartbeat: 'yes' });
+    expect(printed).not.toMatch(/^(created|Warning)/m);
+  });
+
+  it("it asks again for a CA that is missing, and for a state in the backups' bucket", async () => {
+    write('ca.pem', identity.authority);
+    const given = { hosts: production.hosts, bucket: 'shop', endpoint: 's3.example.com', region: 'home' };
+    const asked = await answer(given, 'shop', 'ca.crt', 'ca.pem', 's3://shop', 's3://states', 'n');
+    expect(asked[2]).toMatch(/^"ca.crt": there is no such file/);
+    expect(asked[4]).toMatch(/^"s3:\/\/shop": the bucket of the backups/);
+    expect(read('main.ts')).toMatch(/bucket: 'states'[^]*certificate: 'store-ca.pem'/);
+    expect(read('main.ts')).not.toContain('heartbeat');
+  });
+
+  it('without a bucket, the place of the state has to be chosen', async () => {
+    const asked = await answer({}, 'shop', production.hosts, 'none', '', 's3://states', 'local', '');
+    expect(asked[4]).toMatch(/^"": neither/);
+    expect(asked[5]).toContain('there are no backups');
+    expect(read('main.ts')).not.toContain('Backend');
   });
 
   it('it asks nothing if the name is given', async () => {
@@ -389,8 +474,24 @@ describe('the next steps', () => {
 
   it('name what a cluster on machines lacks', async () => {
     expect(await init({ ...production, hosts: '10.0.0.1' })).toMatch(
-      /fewer than three[^]*no backups[^]*add --firewall/,
+      /fewer than three[^]*no backups[^]*without a heartbeat[^]*a file on this computer[^]*add --firewall/,
     );
+  });
+
+  it('lead from the buckets and the check to a deploy with all its variables, and end with the drill', async () => {
+    const printed = await init({ ...withBucket, backend: 's3://states', heartbeat: 'yes' });
+    expect(printed).toMatch(/Create the bucket shop [^]*Create the bucket states [^]*Create a check/);
+    expect(printed.match(/(?<=^ +)\S.*pgraft-cluster.*/gm)).toEqual([
+      'PGRAFT_S3_KEY=… PGRAFT_S3_SECRET=… AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=… SHOP_HEARTBEAT_URL=… npx --no-install pgraft-cluster deploy',
+      'npx --no-install pgraft-cluster status',
+      'npx --no-install pgraft-cluster drill --faults --reboot',
+    ]);
+  });
+
+  it('name no drill that the cluster would refuse', async () => {
+    expect(await init(local)).toMatch(/ drill --faults\n/);
+    rmSync(join(directory, 'main.ts'));
+    expect(await init({ ...production, hosts: '10.0.0.1,10.0.0.2' })).not.toContain('drill');
   });
 
   it('name the key, and a tarball that CI would not find', async () => {
