@@ -157,6 +157,7 @@ describe('another server takes over when', () => {
     );
     await commits(cluster.others(primary));
     await eventually('the deposed primary to end its sessions', () => ending, Boolean, promised + watched);
+    expect(await primary.log()).toContain('its lease has run out, and its role worker hangs');
   });
 });
 

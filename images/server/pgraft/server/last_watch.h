@@ -9,7 +9,7 @@
 #ifndef PGRAFT_LAST_WATCH_H
 #define PGRAFT_LAST_WATCH_H
 
-/* Call once in a worker, while its signals are still blocked, so that the thread runs no handler of PostgreSQL. */
+/* Call once in a worker, before it unblocks its signals, so that the thread keeps them blocked. */
 extern void pgraft_last_watch_begin(void);
 
 #endif
