@@ -15,6 +15,7 @@ const replaceFiles = `source "$(command -v pgraft-node)"
 
 const touchOperation = `touch /dev/shm/pgraft-node.operation; grep -qs '"preferredPrimary"' "$1" && echo yes || echo no`;
 const versionDirectory = `${volumeDirectory}/${versionInShell}`;
+const freeSpaceOf = (path: string) => command('sh', '-c', `stat --file-system --format '%i %a %S' ${path}`);
 const linkedWal = `find ${versionDirectory}/main/pg_wal -ignore_readdir_race -maxdepth 1 -type f -links +1 -printf '%f '`;
 const packages =
   "dpkg-query --show --showformat='${db:Status-Status} ${Package} ${Version}\\n' | sed -n 's/^installed //p'";
@@ -45,7 +46,9 @@ export const snippets = {
   noteOperation: command('sh', '-c', touchOperation, 'sh', recordFile('declaration')),
   hasReinitBegun: command('sh', '-c', `test -e ${reinitRequest} || echo begun`),
   /** Prints the id of the disk, its free blocks, and their size. */
-  freeSpace: command('sh', '-c', `stat --file-system --format '%i %a %S' ${versionDirectory}`),
+  freeSpace: freeSpaceOf(versionDirectory),
+  /** The same for a container without a volume, which has no directory of a version yet. */
+  freeSpaceInLayer: freeSpaceOf(volumeDirectory),
   linkedWal: command('sh', '-c', linkedWal),
   /** Ends the container as a crash does, after which Docker starts it again. */
   killAll: command('bash', '-c', `${inOwnContainer}; kill -KILL -1`),

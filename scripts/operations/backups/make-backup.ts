@@ -216,7 +216,7 @@ export async function warnOfOpenGap(live: Live, report: Report): Promise<void> {
   );
 }
 
-async function primaryEndpoint(live: Live) {
+export async function primaryEndpoint(live: Live) {
   const view = await readCluster(live, { askEntryPoint: false });
   return view === undefined ? undefined : primaryOf(view)?.endpoint;
 }

@@ -10,8 +10,11 @@ import { rehearsalNote } from '../../status/backups.js';
 import type { Live } from '../../access/open.js';
 import { ofNode, runIn } from '../../access/image/client.js';
 import { snippets } from '../../access/image/snippets.js';
+import { expectSql } from '../shared/expect-sql.js';
 import { expectSameVersion } from '../shared/version-change.js';
-import { archiveNow, backupServer, readBackupsOf, warnOfOpenGap } from './make-backup.js';
+import { sizeOfRestore } from './database/room.js';
+import { archiveNow, backupServer, primaryEndpoint, readBackupsOf, warnOfOpenGap } from './make-backup.js';
+import { engineWithRoom } from './rehearsal-room.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { buildServer, chooseArchive } from './restore.js';
 import { openStores, type ReadStore } from './store-files.js';
@@ -32,7 +35,7 @@ interface RehearsalOptions {
 
 const deadline = 60_000;
 
-/** @throws UserError when the backup cannot be restored, or a recovery could not find it */
+/** @throws UserError when no machine has room, the backup cannot be restored, or a recovery could not find it */
 export async function rehearse(
   live: Live,
   settings: ClusterSettings,
@@ -47,6 +50,14 @@ export async function rehearse(
   const needed = settingsToRead(archive, settings, report, packages);
   await expectSameVersion(needed, live.docker);
   const server = await buildServer(needed, report);
+  const endpoint = await primaryEndpoint(live);
+  if (endpoint === undefined)
+    throw new UserError(
+      `the room that the rehearsal needs is not known, because no server accepts writes; ${commandName('status')} tells why`,
+    );
+  const bytes = await sizeOfRestore(expectSql(live), endpoint, newest.size);
+  // not recorded as a failed rehearsal, which would call the backup damaged
+  const docker = await engineWithRoom(live.docker, { archive, image: server.image, bytes });
   const archived = await archiveNow(live, report);
   await warnOfOpenGap(live, report);
   const begun = performance.now();
@@ -55,6 +66,7 @@ export async function rehearse(
     prefix,
     moment: { kind: 'latest' },
     server,
+    docker,
     archived,
     report,
     end,

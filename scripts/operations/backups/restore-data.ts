@@ -25,6 +25,8 @@ export interface RestoreDataOptions {
   readonly server: Pick<HookCluster['server'], 'image' | 'environment'>;
   /** Volume that receives the data. @default - the data is checked and discarded */
   readonly volume?: string;
+  /** The restore runs on its first engine. @default - that of the first server */
+  readonly docker?: Docker;
   /** The result of archiveNow(). Only it shows that the newest segments are missing. @default - there is no primary */
   readonly archived?: number | undefined;
   /** Accepts data that ends before WAL that is missing or damaged. @default false */
@@ -67,8 +69,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
     ...(allowPartial ? ['partial=yes'] : []),
     ...(options.isCopy === true ? ['beside=yes'] : []),
   ];
-  // without a volume to write to, any machine will do
-  const docker = volume === undefined ? await answeringEngines(openDocker()) : openDocker();
+  const { docker = openDocker() } = options;
   const { engine, network, volumes } = await wayToStore(archive, { prefix, docker, access: 'ro' });
   const container = {
     image: server.image,

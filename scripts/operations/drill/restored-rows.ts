@@ -5,7 +5,7 @@ import { readRows } from '../../access/programs.js';
 import type { ClusterView } from '../../access/view.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { expectRoom } from '../backups/database/room.js';
+import { expectRoom, sizeOfRestore } from '../backups/database/room.js';
 import {
   createTemporaryVolume,
   removeTemporaryServer,
@@ -26,9 +26,6 @@ interface Tools {
   readonly end: AbortSignal;
 }
 
-/** Milliseconds. */
-const deadline = 60_000;
-
 /** A backup from before the faults makes the restore replay the WAL of all of them. */
 export async function ensureBackup(live: Live, view: ClusterView, tools: Tools): Promise<void> {
   const { made } = await readBackupsOf(live, expectPrimary(view).container);
@@ -38,14 +35,12 @@ export async function ensureBackup(live: Live, view: ClusterView, tools: Tools):
 /** The restore fills a volume beside the first server, whose disk must not run full. @throws UserError */
 export async function expectRoomForRestore(live: Live, view: ClusterView): Promise<void> {
   const { docker } = live;
-  const text = `select sum(pg_database_size(oid))::float as data, pg_size_bytes(current_setting('max_wal_size'))::float as wal
-                  from pg_database`;
-  const [sizes] = await superuserOf(live).sql.query(expectPrimary(view).endpoint, text, { deadline });
-  const largest = Math.max(Number(sizes?.['data']), view.backups?.made.at(-1)?.size ?? 0);
+  const backupSize = view.backups?.made.at(-1)?.size ?? 0;
+  const temporary = await sizeOfRestore(superuserOf(live).sql, expectPrimary(view).endpoint, backupSize);
   const beside = view.nodes
     .map(({ container }) => container)
     .filter((one) => docker.engineOf(one) === docker.engines[0]);
-  await expectRoom(docker, beside, { database: 0, wal: 0, temporary: largest + Number(sizes?.['wal']) });
+  await expectRoom(docker, beside, { database: 0, wal: 0, temporary });
 }
 
 /** @throws UserError when the restore fails */

@@ -1,8 +1,10 @@
 /** Whether the disks have room for a copy of a database. A full disk would stop the live one too. */
 import { commandName } from '../../../../base/commands.mjs';
+import type { Endpoint } from '../../../../cluster/endpoints.js';
 import type { Docker } from '../../../access/docker.js';
 import { runIn } from '../../../access/image/client.js';
 import { snippets } from '../../../access/image/snippets.js';
+import type { Sql } from '../../../access/sql.js';
 import { UserError } from '../../../lib/errors.js';
 import { sizeText } from '../../../status/format.js';
 
@@ -18,7 +20,21 @@ export interface Sizes {
 }
 
 /** With less, a primary may give up WAL that waits for the archive (images/server/node/backups/wal-queue.sh). */
-const reserve = 2 ** 30;
+export const reserve = 2 ** 30;
+
+/** The bytes that a restore of all databases writes. The replay makes the backup grow to the size of the live data. */
+export async function sizeOfRestore(sql: Sql, primary: Endpoint, backupSize: number): Promise<number> {
+  const text = `select sum(pg_database_size(oid))::float as data, pg_size_bytes(current_setting('max_wal_size'))::float as wal
+                  from pg_database`;
+  const [sizes] = await sql.query(primary, text, { deadline: 60_000 });
+  return Math.max(Number(sizes?.['data']), backupSize) + Number(sizes?.['wal']);
+}
+
+/** Reads the output of snippets.freeSpace. `free` is in bytes, or NaN if the output is something else. */
+export function readFreeSpace(stdout: string): { readonly id: string; readonly free: number } {
+  const [id = '', blocks, blockSize] = stdout.trim().split(' ');
+  return { id, free: Number(blocks) * Number(blockSize) };
+}
 
 /** @param servers their containers @throws UserError also when a server cannot be asked */
 export async function expectRoom(docker: Docker, servers: readonly string[], sizes: Sizes): Promise<void> {
@@ -29,9 +45,9 @@ export async function expectRoom(docker: Docker, servers: readonly string[], siz
         throw new UserError(
           `the free space of ${container} is not known (${problem}); run this again when ${commandName('status')} shows every server`,
         );
-      const [id = '', blocks, blockSize] = stdout.trim().split(' ');
+      const { id, free } = readFreeSpace(stdout);
       const engine = docker.engineOf(container);
-      return { container, engine, disk: `${engine.name} ${id}`, free: Number(blocks) * Number(blockSize) };
+      return { container, engine, disk: `${engine.name} ${id}`, free };
     }),
   );
   const temporaryDisk = readings.find(({ engine }) => engine === docker.engines[0])?.disk;
