@@ -3,7 +3,7 @@
 #
 # Debian's packages are not pinned: a stable release updates them only for security and serious bugs, and drops the
 # previous version. POSTGRES_RELEASE is the minimum PostgreSQL release. Changing it rebuilds both package layers. Edit
-# both or neither: the extension refuses a server from the cache that is older than its headers.
+# both or neither: the build fails if the server from the cache is older than the headers.
 #
 # The options of apt spare it the translations, and a sync for each file. Only Docker Hub's base image has them.
 ARG BASE=debian:trixie-slim
@@ -63,7 +63,9 @@ RUN find /src/pgraft -type f -exec sed -i 's/\r$//' {} + \
       options="-C /src/pgraft PG_CONFIG=/usr/lib/postgresql/$version/bin/pg_config" \
       && make --silent $options clean \
       && make $options -j"$(($(nproc) < 8 ? $(nproc) : 8))" \
-      && make $options DESTDIR=/out install || exit; \
+      && make $options DESTDIR=/out install \
+      && /usr/lib/postgresql/$version/bin/pg_config --version | cut -d ' ' -f 2 > /out/usr/lib/postgresql/$version/pgraft-headers \
+      || exit; \
     done
 # The classic builder leaves this stage behind as an image (scripts/operations/machines/old-images.ts).
 LABEL pgraft.stage="server"
@@ -132,8 +134,17 @@ ENV LANG=C.UTF-8 PATH=/usr/lib/postgresql/$PG_MAJOR/bin:/usr/local/bin:/usr/bin:
 COPY --from=build /usr/lib/locale/locale-archive /usr/lib/locale/locale-archive
 COPY --from=build /out/ /
 COPY node /usr/local/lib/pgraft-node
+# A prune removes the compilers and keeps the server's packages, so the headers can be of a later minor release. The
+# extension would refuse that server, and no deploy builds a tag again. A newer server is fine. The stages meet only
+# here, so that BuildKit can build them side by side.
 # COPY keeps the modes and the line ends of the checkout, and the image's tag covers neither.
-RUN find /usr/local/lib/pgraft-node -type f -exec sed -i 's/\r$//' {} + \
+RUN for version in $(seq 17 $PG_MAJOR); do \
+      headers=$(cat /usr/lib/postgresql/$version/pgraft-headers) \
+      && server=$(/usr/lib/postgresql/$version/bin/postgres --version | cut -d ' ' -f 3) \
+      && dpkg --compare-versions "$server" ge "$headers" \
+      || { echo "The extension was compiled for PostgreSQL $headers, but Docker's cache has the server $server. Set a new patchDate (PGRAFT_PATCH_DATE) or postgresRelease (PGRAFT_POSTGRES_RELEASE), so that the build installs both again."; exit 1; } >&2; \
+    done \
+ && find /usr/local/lib/pgraft-node -type f -exec sed -i 's/\r$//' {} + \
  && chmod -R a=,u=rwX,go=rX /usr/local/lib/pgraft-node \
  && chmod 755 /usr/local/lib/pgraft-node/pgraft-* \
  && ln -s ../lib/pgraft-node/pgraft-node /usr/local/bin/pgraft-node \
