@@ -17,7 +17,7 @@ import {
   sessionLabel,
 } from '../../cluster/topology.js';
 import type { Leads } from '../../cluster/pooler.js';
-import { UserError } from '../lib/errors.js';
+import { messageOf, unlessInterrupted, UserError } from '../lib/errors.js';
 import { required } from '../lib/shell.js';
 import { creatingCommand } from '../lib/own-stack.js';
 import { declaredMachines } from './declared-machines.js';
@@ -158,7 +158,7 @@ export interface Docker extends Engines {
     command: readonly string[],
     options: Pick<RunOptions, 'input' | 'deadline' | 'onOutput' | 'end'>,
   ): Promise<DockerOutcome>;
-  /** First connects those that are not on the cluster's network, even if they run. */
+  /** First connects those that are not on the cluster's network, even if they run. One that fails keeps no other stopped. */
   start(containers: readonly string[]): Promise<void>;
   /** Uses each container's own stop timeout. A leader transfers leadership first. */
   stop(containers: readonly string[]): Promise<void>;
@@ -176,7 +176,10 @@ export function openDocker(engines: Engines = openEngines()): Docker {
       return engines.engineOf(container).exec(container, command, options);
     },
     async start(containers) {
-      await onTheirEngines(engines, containers, String, startOn);
+      const outcomes = await onTheirEngines(engines, containers, String, async (engine, own) =>
+        Promise.allSettled([startOn(engine, own)]),
+      );
+      for (const outcome of outcomes.flat()) if (outcome.status === 'rejected') throw outcome.reason;
     },
     async stop(containers) {
       await onTheirEngines(engines, containers, String, async (engine, own) =>
@@ -193,17 +196,26 @@ async function startOn(engine: Engine, containers: readonly string[]): Promise<v
       const fix = `fix that; or remove the container ("${dockerOn(engine)} ${remove} <name>"): ${recreate}`;
       return backupFolderFix(problem) ?? fix;
     });
-  const found = parseInspection(JSON.parse(await run(['container', 'inspect', ...containers])));
-  for (const one of found.filter(lacksNetworkEntry)) {
-    const { container: name, status } = container(one);
+  const connect = async (name: string) => {
+    const one = parseInspection(JSON.parse(await run(['container', 'inspect', name]))).find(lacksNetworkEntry);
+    if (one === undefined) return;
     const { [clusterLabel]: prefix = '', [nodeLabel]: node } = one.Config.Labels;
     // It serves nobody, and the exporter's HAProxy reads the network's name servers only when it starts.
-    if (node === undefined && status !== 'exited') await run(['stop', name]);
+    if (node === undefined && container(one).status !== 'exited') await run(['stop', name]);
     // the aliases that the constructs declare
     const alias = node === undefined ? engine.machine && name.replace(/-\d+$/, '') : prefix;
     await run(connectArguments(prefix, name, alias), 'rm --force');
-  }
-  await run(['start', ...containers]);
+  };
+  const problems: string[] = [];
+  const note = (error: unknown) => {
+    unlessInterrupted(error);
+    if (error instanceof UnreachableError) throw error;
+    problems.push(messageOf(error));
+  };
+  const ready: string[] = [];
+  for (const name of containers) await connect(name).then(() => ready.push(name), note);
+  if (ready.length > 0) await run(['start', ...ready]).catch(note);
+  if (problems.length > 0) throw new UserError(problems.join('\n       '));
 }
 
 /** Detached, so that Ctrl-C cannot interrupt a server's restart. @returns the output */

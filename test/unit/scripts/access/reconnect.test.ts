@@ -85,6 +85,19 @@ it('does not start a container that cannot be connected', async () => {
   expect(changes).toEqual(['network connect db-network db-rw']);
 });
 
+it.each(['network connect', 'container inspect'])('starts the others if %s fails for one', async (verb) => {
+  const all = [inspected('rw', 'exited', pooler), inspected('primary', 'exited', server)];
+  const starts: string[] = [];
+  const docker = dockerAnswering((args) => {
+    if (args.join(' ').startsWith(verb) && args.includes(`${prefix}-rw`))
+      return { exitCode: 1, stderr: 'it is broken' };
+    if (args[0] === 'start') starts.push(...args.slice(1));
+    return JSON.stringify(all.filter(({ Name }) => args.includes(Name.slice(1))));
+  });
+  await expect(docker.start(all.map(({ Name }) => Name.slice(1)))).rejects.toThrow('it is broken');
+  expect(starts).toEqual([`${prefix}-primary`]);
+});
+
 it('tells a container that is off the network from one whose network is gone', () => {
   const read = (networks: Map<string, string>, on: readonly string[] = []) => {
     const { offNetwork, lostNetwork } =
