@@ -61,7 +61,9 @@ export async function copyImage(
   await sending;
   const tried = results.map(async ({ engine, problem }) => ({
     engine,
-    problem: problem ?? (await tryCopy(image, source, engine).catch(messageOf)),
+    problem:
+      problem ??
+      (await tryCopy(image, source, engine).catch((error: unknown) => staysText(messageOf(error), image, engine))),
   }));
   const failed = (await Promise.all(tried)).filter(({ problem }) => problem !== undefined);
   if (failed.length === 0) return;
@@ -79,8 +81,13 @@ export async function copyImage(
 async function tryCopy(image: string, source: Engine, target: Engine): Promise<string | undefined> {
   const problem = await whyUnusable(image, target);
   if (problem === undefined) return undefined;
-  if (!(await discardImage(image, target))) return `${problem}; the image stays there`;
+  if (!(await discardImage(image, target))) return staysText(problem, image, target);
   return `${problem}; if Docker on ${source.name} is older than 29.9 and has pulled the image, update it and pull again, or else the disk may be full`;
+}
+
+/** A deploy copies no image that an engine has, so it would take this one for sound. */
+function staysText(problem: string, image: string, target: Engine): string {
+  return `${problem}; the image stays there and may be broken, so once no container uses it, run "${dockerOn(target)} image rm ${image}" and deploy again`;
 }
 
 /** Unlike pipe(), it goes on when one of several readers fails. Each process reports its failure itself. */

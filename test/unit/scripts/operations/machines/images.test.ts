@@ -113,8 +113,17 @@ describe('the image on the machines', () => {
 
   it('stays on a machine where a container uses it, although no new container starts', async () => {
     const machines = new ScriptedMachines(threeMachines).put('packed', [2]).put('used', [2]);
-    await expect(provide(machines)).rejects.toThrow(/starts no container: .*; the image stays there/);
+    await expect(provide(machines)).rejects.toThrow(
+      /starts no container: .*; the image stays there.* image rm image:1"/,
+    );
     expect(machines.ran('image rm')).toEqual([]);
+  });
+
+  it('has to be removed by hand from a machine where its trial gave no answer', async () => {
+    const machines = new ScriptedMachines(threeMachines);
+    for (const engine of machines.docker.engines.slice(1, 2))
+      vi.spyOn(engine, 'runContainer').mockRejectedValue(new Error('no answer'));
+    await expect(provide(machines)).rejects.toThrow(/machine 2 .*no answer; .*192\.0\.2\.2 image rm image:1"/);
   });
 });
 
