@@ -17,6 +17,7 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { withLocks, type Admitted } from '../../operations/entry/enter.js';
 import { takeRemembered } from '../../operations/adoption/remembered-settings.js';
 import { isNewToFolder, readStanding, type Standing } from '../../operations/adoption/standing.js';
+import { withoutDeniedServers } from '../../operations/deploy/start-stopped.js';
 import type { Tools } from '../../operations/shared/tools.js';
 import { readLocalRecord } from '../../state/deploy-record.js';
 
@@ -154,9 +155,9 @@ async function rebuild(settings: ClusterSettings, standing: Standing, tools: Too
 
 async function startServers(settings: ClusterSettings, { docker, report }: Tools): Promise<void> {
   const { containers } = await docker.objects(settings.prefix);
-  const stopped = containers.filter(needsStart);
-  if (stopped.length === 0) return;
-  const names = stopped.map(({ container }) => container);
+  const stopped = containers.filter(needsStart).map(({ container }) => container);
+  const names = await withoutDeniedServers(stopped, containers, { docker, report });
+  if (names.length === 0) return;
   await report.step(`started again: ${names.join(', ')}`, async () => {
     await docker.start(names);
     const look = async () =>

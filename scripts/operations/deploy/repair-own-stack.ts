@@ -43,8 +43,8 @@ async function repair(prefix: string, docker: Docker, report: Report): Promise<C
 async function startContainers(prefix: string, docker: Docker, report: Report): Promise<ClusterObjects> {
   const before = await docker.objects(prefix);
   if (containersOf(before).every((one) => one.status === 'running' && !needsStart(one))) return before;
-  await startStopped(before, docker, report);
-  const started = before.containers.filter(needsStart);
+  const names = await startStopped(before, docker, report);
+  const started = before.containers.filter(({ container }) => names.includes(container));
   await Promise.all(started.map(async ({ container }) => awaitAnswer(container, docker)));
   return docker.objects(prefix);
 }

@@ -1,24 +1,27 @@
 /** Starts the stopped containers of a cluster, and connects those that run without its network. */
 import { commandName } from '../../../base/commands.mjs';
 import { engineFix } from '../../access/docker-errors.js';
-import { containersOf, needsStart, type ClusterObjects, type Docker } from '../../access/docker.js';
+import { containersOf, needsStart, type ClusterObjects, type Container, type Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
 import { onTheirEngines } from '../../access/engines.js';
+import { deniedSignalsText, trySignals } from '../../access/signals.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { required } from '../../lib/shell.js';
+import type { Tools } from '../shared/tools.js';
 
 /**
  * Terraform would recreate a stopped container because it publishes no ports (provider/README.md).
  *
  * @param spared containers that are left as they are
+ * @returns the names of those that it has started
  */
 export async function startStopped(
   objects: ClusterObjects,
   docker: Docker,
   report: Report,
   spared: readonly { readonly name: string }[] = [],
-): Promise<void> {
+): Promise<string[]> {
   const containers = containersOf(objects).filter(({ container }) => !spared.some(({ name }) => name === container));
   const paused = containers.filter(({ status }) => status === 'paused').map(({ container }) => container);
   if (paused.length > 0) {
@@ -42,7 +45,26 @@ export async function startStopped(
         ),
     );
   }
-  const names = containers.filter(needsStart).map(({ container }) => container);
-  if (names.length === 0) return;
-  await report.step(`started again: ${names.join(', ')}`, async () => docker.start(names));
+  const due = containers.filter(needsStart).map(({ container }) => container);
+  const names = await withoutDeniedServers(due, objects.containers, { docker, report });
+  if (names.length > 0) await report.step(`started again: ${names.join(', ')}`, async () => docker.start(names));
+  return names;
+}
+
+/** A server without signals could win an election, and then never be promoted. With `hosts`, others can serve instead. */
+export async function withoutDeniedServers(
+  names: readonly string[],
+  servers: readonly Container[],
+  { docker, report }: Tools,
+): Promise<string[]> {
+  const kept = names.map(async (name) => {
+    const { status, image } = servers.find(({ container }) => container === name) ?? {};
+    if (docker.machines === undefined || status !== 'exited' || image === undefined) return [name];
+    const engine = docker.engineOf(name);
+    const signals = await trySignals(engine, image);
+    if (signals.kind !== 'denied' || signals.scope !== 'container') return [name];
+    report.note(`warning: ${name} stays stopped: ${deniedSignalsText(engine, 'container')}`);
+    return [];
+  });
+  return (await Promise.all(kept)).flat();
 }
