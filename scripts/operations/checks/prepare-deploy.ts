@@ -14,7 +14,6 @@ import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { withStepLock } from '../../lib/step-lock.js';
 import { once } from '../../lib/once.js';
 import { terminalLine } from '../../lib/terminal-text.js';
-import { dataVersionsIn, mayBeUpgraded } from '../../access/data-versions.js';
 import { openDocker } from '../../access/docker.js';
 import { writeIdentity } from '../../access/identity.js';
 import type { Observation } from '../../access/observation.js';
@@ -33,7 +32,7 @@ import { closeArchivesToRestore, forgetLostCluster } from '../backups/pending-re
 import { rules, type RuleName } from './rules.js';
 import { checkSignals } from './signal-check.js';
 import { repairLogins, tryStore } from './trial.js';
-import { decide } from '../upgrade/decide.js';
+import { isUpgradeUnsettled } from '../upgrade/decide.js';
 import { settleUpgrade } from '../upgrade/settle.js';
 import { recordGivenUp } from '../machines/leftovers.js';
 import { holdMachinesForRun } from '../machines/lock.js';
@@ -119,11 +118,18 @@ async function actBetweenRules(first: Deploy): Promise<void> {
   if (await holdMachinesForRun(cluster, docker)) deploy = await pendingDeploy(deploy);
   const ofMarker = await pass('marker');
   await followMarker(ofMarker, deploy);
-  const { remarks: noted } = await pass('signals');
+  const noted = new Set((await pass('signals')).remarks);
+  const checkSignalsAgain = async () => {
+    const { remarks = [], ...ofSignals } = await checkSignals(deploy);
+    enforce({ ...ofSignals, remarks: remarks.filter((remark) => !noted.has(remark)) }, report);
+    for (const remark of remarks) noted.add(remark);
+  };
   await holdVolumes(deploy);
   if (isUpgradeUnsettled(deploy.seen)) {
     await settleUpgrade(cluster.prefix, deploy.seen.objects, tools);
     deploy = await pendingDeploy(deploy);
+    // the rule has let only the settling pass, and a new upgrade may follow
+    await checkSignalsAgain();
   }
   await pass('host');
   recordGivenUp(cluster, deploy.ends);
@@ -135,8 +141,7 @@ async function actBetweenRules(first: Deploy): Promise<void> {
     // and a volume without a server can be read only with an image
     if (ofMarker.marked?.kind === 'unknown') await followMarker(enforce(await checkMarker(deploy), report), deploy);
     // and so can a new container be tested
-    const { remarks = [], ...ofSignals } = await checkSignals(deploy);
-    enforce({ ...ofSignals, remarks: remarks.filter((remark) => !noted.includes(remark)) }, report);
+    await checkSignalsAgain();
   }
   if (deploy.isTrialDue) {
     await tryNewMachines(deploy);
@@ -156,10 +161,6 @@ async function actBetweenRules(first: Deploy): Promise<void> {
   // the hooks that follow would wait for the lost cluster's leader
   if (restore?.acts === true) forgetLostCluster(cluster.prefix);
   await prepareServers(deploy);
-}
-
-function isUpgradeUnsettled(seen: Deploy['seen']): boolean {
-  return mayBeUpgraded(seen.prefix, seen.objects) && decide(dataVersionsIn(seen)).kind !== 'nothing';
 }
 
 async function holdVolumes({ cluster, docker, report }: Deploy): Promise<void> {

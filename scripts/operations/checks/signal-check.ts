@@ -3,10 +3,11 @@ import { isActive } from '../../../cluster/hosts.js';
 import type { Engine } from '../../access/engine.js';
 import { activeEngines } from '../../access/engines.js';
 import { deniedSignalsText, signalsAfterExec, trySignals, type Signals } from '../../access/signals.js';
-import { requestedRestore } from '../backups/pending-restore.js';
+import { unlessRefusal } from '../../lib/errors.js';
+import { isRestoreDue } from '../backups/pending-restore.js';
 import { versionChangeIn } from '../upgrade/check.js';
+import { isUpgradeUnsettled } from '../upgrade/decide.js';
 import type { PendingDeploy, Survey } from './pending-deploy.js';
-import { hasRestoredData } from './trial.js';
 import { allOf, type RuleFindings } from './walk-rules.js';
 
 type Known = Pick<Survey, 'cluster' | 'docker' | 'seen' | 'isBuilt'>;
@@ -51,16 +52,28 @@ export async function checkSignals(deploy: PendingDeploy): Promise<RuleFindings>
   return allOf(await Promise.all(found));
 }
 
-/** A deploy that repairs the cluster goes on, unless it is sure to hang. */
+/** The hooks check again after they have settled an upgrade, and after a build, until which `exec` may hide `container`. */
 async function goesOn(deploy: PendingDeploy, engine: Engine, scope: 'container' | 'exec'): Promise<boolean> {
-  const { cluster, docker, seen, ends, isBuilt } = deploy;
-  const isNew = ends.some((end) => end.engine === engine && end.isNew);
-  const { upgrades, decision } = versionChangeIn(cluster, seen);
-  if (upgrades || (scope === 'container' && (isNew || engine.machine === undefined))) return false;
+  const { cluster, docker, seen, ends } = deploy;
+  // PostgreSQL is down until that upgrade is finished or undone
+  if (isUpgradeUnsettled(seen)) return true;
+  if (versionChangeIn(cluster, seen).upgrades) return false;
+  if (scope === 'exec') return true;
+  if (engine.machine === undefined || ends.some((end) => end.engine === engine && end.isNew)) return false;
+  return replacesWithoutRoll(deploy, engine) || (await isRestoreDue(cluster, docker).catch(unlessRefusal)) === true;
+}
+
+/** A roll could hand the leadership to the server on `engine`, which would never be promoted. */
+function replacesWithoutRoll({ cluster, docker, seen }: PendingDeploy, engine: Engine): boolean {
+  const containerOf = (id: number) => seen.objects.containers.find(({ node }) => node === id);
+  const rolls = cluster.nodes.some(({ id, volume }) => {
+    const present = containerOf(id);
+    return (
+      docker.engineOf(volume) === engine && present !== undefined && present.definition !== cluster.definitions[id]
+    );
+  });
   const removesMachine = cluster.machines?.every(isActive) === false;
-  if (removesMachine || decision === 'finish' || requestedRestore(cluster) !== undefined) return true;
   // the new server may be the replacement of this very machine's
-  const addsServer = cluster.nodes.some(({ id }) => !seen.objects.containers.some(({ node }) => node === id));
-  if (addsServer && !isNew && seen.servers.length > 0) return true;
-  return isBuilt && hasRestoredData(cluster, docker);
+  const addsServer = seen.servers.length > 0 && cluster.nodes.some(({ id }) => containerOf(id) === undefined);
+  return !rolls && (removesMachine || addsServer);
 }

@@ -1,6 +1,7 @@
 /** Decides whether an interrupted upgrade is finished or undone (safety.md R42). Pure. */
 import { newestVersion, oldestVersion } from '../../../cluster/postgres-version.js';
-import type { DataVersion } from '../../access/data-versions.js';
+import { dataVersionsIn, mayBeUpgraded, type DataVersion } from '../../access/data-versions.js';
+import type { Observation } from '../../access/observation.js';
 
 export type Decision =
   | { readonly kind: 'nothing' }
@@ -39,6 +40,10 @@ export function decide(servers: readonly DataVersion[]): Decision {
     `the volumes of its primary and of a standby are gone, and may have had writes of PostgreSQL ${newestVersion}; bring one of them back. ` +
       'To give those writes up, run "pgraft-node upgrade undo" in each remaining server',
   );
+}
+
+export function isUpgradeUnsettled(seen: Observation<'dataVersion'>): boolean {
+  return mayBeUpgraded(seen.prefix, seen.objects) && decide(dataVersionsIn(seen)).kind !== 'nothing';
 }
 
 function mixedText(committed: readonly DataVersion[], returned: readonly DataVersion[]): string {

@@ -142,18 +142,35 @@ describe('the rules as they are', () => {
 });
 
 describe('a machine that forbids signals', () => {
-  it.each([
-    ['in whole containers', 'denied', "a container's processes may not signal each other"],
-    ['after docker exec', 'allowed', 'a process of "docker exec" may not signal its child'],
-  ])('%s is refused in the same words on both sides', async (_, container, cause) => {
+  it('in whole containers is refused in the same words on both sides', async () => {
+    const cause = "a container's processes may not signal each other";
     const world = new FakeWorld();
     const { hooks, review } = await edited(world);
-    Object.assign(world.signals, { container, exec: 'denied' });
+    Object.assign(world.signals, { container: 'denied', exec: 'denied' });
     const trials = vi.spyOn(Engine.prototype, 'runContainer');
     expect((await review())?.cares[0]).toContain(cause);
     await expect(hooks()).rejects.toThrow(new RegExp(`^no server was changed: .*${cause}.* 29\\.10\\.1`));
     expect(trials).not.toHaveBeenCalled();
     expect(world.changes).toEqual([]);
+  });
+
+  it('after docker exec alone gets one warning', async () => {
+    const world = new FakeWorld();
+    const { hooks } = await edited(world);
+    world.signals.exec = 'denied';
+    await hooks();
+    expect(world.notes).toEqual([expect.stringMatching(/^warning: .*"docker exec" may not signal/)]);
+  });
+
+  it('has an interrupted upgrade undone, and begins no new one', async () => {
+    const world = new FakeWorld();
+    const site = world.addCluster('pgraft');
+    const { hooks } = await edited(world, site, { postgresVersion: 18 });
+    site.server(3).condition = 'removed';
+    site.server(2).upgrade = { group: [], marked: '1 2 3', isStopped: true, isReady: true };
+    world.signals.exec = 'denied';
+    await expect(hooks()).rejects.toThrow('"docker exec" may not signal');
+    expect(site.server(2).upgrade).toBeUndefined();
   });
 
   it('is refused before the trial, if only the new image can show that', async () => {
