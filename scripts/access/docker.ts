@@ -200,7 +200,7 @@ async function startOn(engine: Engine, containers: readonly string[]): Promise<v
     const one = parseInspection(JSON.parse(await run(['container', 'inspect', name]))).find(lacksNetworkEntry);
     if (one === undefined) return;
     const { [clusterLabel]: prefix = '', [nodeLabel]: node } = one.Config.Labels;
-    // It serves nobody, and the exporter's HAProxy reads the network's name servers only when it starts.
+    // Such a container serves no client, and the exporter's HAProxy reads the name servers only when it starts.
     if (node === undefined && container(one).status !== 'exited') await run(['stop', name]);
     // the aliases that the constructs declare
     const alias = node === undefined ? engine.machine && name.replace(/-\d+$/, '') : prefix;

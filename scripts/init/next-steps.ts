@@ -42,7 +42,7 @@ function warningsOf({ hosts, bucket, backend, heartbeat, ci }: Project, { manage
         ]),
     ...(backend === undefined
       ? [
-          "Warning: Terraform's state will be a file on this computer, so nobody else can deploy. See docs/guide/team.md.",
+          "Warning: Terraform's state will be a file on this computer, so only this computer can deploy. See docs/guide/team.md.",
           '',
         ]
       : []),

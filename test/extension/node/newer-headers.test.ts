@@ -57,7 +57,7 @@ it(
     const headers = '/usr/include/postgresql/17/server/pg_config.h';
     const raise = `sed -i 's/define PG_VERSION_NUM .*/define PG_VERSION_NUM 170099/' ${headers}`;
     const make = 'make -C /src/pgraft with_llvm=no DESTDIR=/out install';
-    // the build is told of older headers, which it must accept
+    // the build gets the version of older headers, which it must accept
     buildWith(`${raise} && touch /src/pgraft/server/module.c && ${make} && echo 17.2 > /out${recorded}`);
     const { status, stderr } = runIn(
       image,

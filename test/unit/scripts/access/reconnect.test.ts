@@ -20,7 +20,7 @@ function inspected(name: string, Status: string, labels: object, networks: reado
   };
 }
 
-/** What docker is told after the inspection. @param refused the command that fails */
+/** The docker commands that follow the inspection. @param refused the command that fails */
 function starting(one: ReturnType<typeof inspected>, { hasHosts = false, refused = 'nothing' } = {}) {
   const changes: string[] = [];
   const answer = (command: string) => {
