@@ -18,7 +18,8 @@ import { wayToThree } from './three-servers.js';
 import { withVerification } from '../../access/verification-record.js';
 import { expectSql } from '../shared/expect-sql.js';
 
-const deadlines = { call: 30_000, leads: 10_000, healthy: 60_000 };
+// each wait asks the former primary too, which restarts and may need a rewind
+const deadlines = { call: 30_000, wait: 120_000 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;
 
 /**
@@ -39,7 +40,7 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
       throw new UserError(`there is no cluster ${live.prefix}; ${creatingCommand(live.prefix)} makes one`);
     return seen;
   };
-  const waiting = { deadline: deadlines.healthy, fix, clock: live.clock };
+  const waiting = { deadline: deadlines.wait, fix, clock: live.clock };
   const before = await report.step('1. The cluster is healthy', async () =>
     expectHealthy(await withVerification(live, await view()), live),
   );
@@ -53,7 +54,7 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
     `3. Every server says that ${candidate.container} leads, and it accepts writes`,
     async (progress) => {
       const agreed = async () => agreement(await view(), await askForLeader(live, before.nodes), candidate);
-      await waitUntil(`${candidate.container} to lead`, agreed, { ...waiting, deadline: deadlines.leads, progress });
+      await waitUntil(`${candidate.container} to lead`, agreed, { ...waiting, progress });
     },
   );
   await report.step('4. Automatic failover is enabled on every server', async (progress) => {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { InterruptedError } from '../../../../../scripts/lib/errors.js';
 import { agreement, chooseCandidate, drill } from '../../../../../scripts/operations/leader/drill.js';
 import type { SqlRow } from '../../../../../scripts/access/sql.js';
+import { primaryOf } from '../../../../../scripts/access/view.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { healthyView, silentReport, withNode } from '../../fakes.js';
 
@@ -78,6 +79,33 @@ describe('drill', () => {
     await expect(drill(opened, silentReport())).rejects.toThrow(
       /waited .* for pgraft-replica1 to lead; last seen: .*pgraft_get_leader\(\) = 1/,
     );
+  });
+
+  it('passes although the former primary takes half a minute to restart', async () => {
+    let back: number | undefined;
+    const [former, next] = [
+      { host: '127.0.0.1', port: 5432 },
+      { host: '127.0.0.1', port: 5433 },
+    ];
+    const before = fakeLive(3, () => undefined).opened.sql;
+    const { opened } = fakeLive(3, async (text, endpoint) => {
+      if (text.includes('pgraft_transfer_leadership')) {
+        back = opened.clock.now() + 30_000;
+        return [];
+      }
+      if (back === undefined) return undefined;
+      if (endpoint.port === former.port && opened.clock.now() < back) throw new Error('connect ECONNREFUSED');
+      const leads = endpoint.port === next.port;
+      if (text.includes('pgraft_is_leader')) return [{ leads, leader: '2' }];
+      // each server answers as one in its role did before
+      const rows = (await before?.query(leads ? former : next, text, { deadline: 1 })) ?? [];
+      return rows.map((row) => ({
+        ...row,
+        ...('leader_id' in row && { leader_id: '2' }),
+        ...(row['application_name'] === 'replica1_0a1b' && { application_name: 'primary_0a1b' }),
+      }));
+    });
+    expect(primaryOf(await drill(opened, silentReport()))?.container).toBe('pgraft-replica1');
   });
 
   it('reports an interruption and lets the transfer finish by itself', async () => {
