@@ -1,4 +1,4 @@
-/** Repeats a run's first error and its servers' logs at the end. Later errors often only follow from it, and bury it. */
+/** Repeats a run's first error at the end, after its servers' logs. Later errors often only follow from it, and bury it. */
 import { statSync, writeFileSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import type { SerializedError, UserConsoleLog } from 'vitest';
@@ -73,7 +73,8 @@ function reportOf(heading: string, error: SerializedError, logs = ''): string {
   const { name = 'Error', message, diff, stacks = [] } = error;
   const frames = stacks.slice(0, framesOfError).map(({ file, line }) => `    at ${file}:${line}`);
   const said = [`${name}: ${message}`, ...(typeof diff === 'string' ? [diff] : [])].flatMap(bothEnds);
-  const lines = [heading, ...said, ...frames, ...tailsOf(logs)];
+  // the error comes last, because some CI services keep only the end of a run's output
+  const lines = [...tailsOf(logs), heading, ...said, ...frames];
   return lines.map((line) => (line.length > longestLine ? `${line.slice(0, longestLine)}…` : line)).join('\n');
 }
 

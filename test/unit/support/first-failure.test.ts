@@ -9,7 +9,9 @@ async function reported(tests: string) {
   const header = `import { keepLogOfRemoved } from ${ours('support/server-logs.ts')};`;
   const files = { 'vitest.config.mjs': config, 'one.test.mjs': `${header}\n${tests}` };
   const ended = await runVitest(files, { PGRAFT_TEST_FAILURE: 'failure' });
-  return { ...ended, report: /^first error: [^]*/m.exec(ended.stdout)?.[0] ?? '' };
+  const report = ended.stdout.includes('first error: ') ? ended.read('failure') : '';
+  expect(ended.stdout.endsWith(report)).toBe(true);
+  return { ...ended, report };
 }
 
 it('a run prints each error as it comes', async () => {
@@ -20,8 +22,8 @@ it('a run prints each error as it comes', async () => {
 });
 
 describe('the end of a run', () => {
-  it("has the first error and the end of each of its servers' logs, however much was said", async () => {
-    const { report, read } = await reported(`
+  it("has the end of each server's log and then the first error, however much was said", async () => {
+    const { report } = await reported(`
       const lines = (name) => Array.from({ length: 5000 }, (_, number) => name + ' ' + number).join('\\n');
       test('passes', () => console.error('--- of a test that has passed'));
       describe('a group', () => test('fails first', ({ onTestFailed }) => {
@@ -30,12 +32,11 @@ describe('the end of a run', () => {
       }));
       test('fails later', () => { console.error('--- later'); throw new Error('later'); });
       afterAll(() => keepLogOfRemoved('a', 'later'));`);
-    expect(report).toMatch(/^first error: one\.test\.mjs > a group > fails first\nError: x+…\noutput 0\n/);
-    expect(report).toMatch(/\noutput 4999\n {4}at .*one\.test\.mjs:\d+\n/);
-    expect(report).toMatch(/\n--- a\na 4975\n[^]*\na 4999\n--- b\nb 4975\n[^]*\nb 4999\n$/);
+    expect(report).toMatch(/\nfirst error: one\.test\.mjs > a group > fails first\nError: x+…\noutput 0\n/);
+    expect(report).toMatch(/\noutput 4999\n {4}at .*one\.test\.mjs:\d+\n( {4}at .*\n)*$/);
+    expect(report).toMatch(/^--- a\na 4975\n[^]*\na 4999\n--- b\nb 4975\n[^]*\nb 4999\nfirst error: /);
     expect(report).not.toMatch(/later|has passed/);
     expect(report.length).toBeLessThan(3_000);
-    expect(read('failure')).toBe(report);
   });
 
   it('has the error of a hook, and the logs of the servers that were removed since', async () => {
@@ -54,8 +55,8 @@ describe('the end of a run', () => {
         test('is not run', () => {});
       });
       afterAll(() => { throw new Error('nothing to remove'); });`);
-    expect(report).toMatch(/^first error: one\.test\.mjs > a group\nAssertionError: [^]*\+ +"role": "standby"/);
-    expect(report).toMatch(/\n--- primary\nFATAL: no space\n$/);
+    expect(report).toMatch(/\nfirst error: one\.test\.mjs > a group\nAssertionError: [^]*\+ +"role": "standby"/);
+    expect(report).toMatch(/^--- primary\nFATAL: no space\nfirst error: /);
     expect(report).not.toMatch(/all is well|nothing to remove/);
   });
 
