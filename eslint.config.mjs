@@ -93,7 +93,7 @@ const openFolder = 'migrations';
 const floors = [
   'shared machines entry',
   'protection settings extensions credentials access backups tls clients passwords leader drill members recovery sites upgrade',
-  'checks adoption reconcile cutover deploy',
+  'checks adoption reconcile cutover deploy provision',
 ].flatMap((floor) => floor.split(' '));
 
 /**
