@@ -169,6 +169,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
   const heartbeat = ownHeartbeat(settings);
   return {
     ...topology,
+    ...(settings.firewall !== undefined && { firewall: settings.firewall }),
     ...(settings.preferredPrimary !== undefined && { preferredPrimary: settings.preferredPrimary }),
     definitions: declaredDefinitions(topology, settings, image),
     server: {

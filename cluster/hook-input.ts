@@ -86,6 +86,8 @@ export const hookClusterSchema = z.strictObject({
     )
     .readonly()
     .optional(),
+  /** A `Firewall`, only with `machines`. @default - the code says nothing, and no port is closed */
+  firewall: z.union([z.literal('own'), z.array(z.string()).readonly()]).optional(),
   /** An id or a zone. @default - no server is preferred */
   preferredPrimary: z.union([nodeId, z.string()]).optional(),
   /** @default - there are none */

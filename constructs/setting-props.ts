@@ -14,6 +14,14 @@ export interface PgraftSettings {
    */
   readonly hosts?: Readonly<Record<number, string | PgraftHost>> | undefined;
   /**
+   * The addresses and CIDR ranges of the clients, in IPv4 or IPv6. The firewall that `provision` installs on the
+   * machines of `hosts` admits these networks and the cluster's machines at the cluster's ports, and nobody else. Write
+   * `own` if you close those ports with a firewall of your own. A new cluster with `hosts` needs this setting. An
+   * example is `['10.0.1.0/24']`.
+   * @default - the cluster closes no port
+   */
+  readonly firewall?: readonly string[] | 'own' | undefined;
+  /**
    * The id of the server that should be the primary, or the zone of `hosts` in which the primary should be. After a
    * failover, the cluster moves the primary back there by a switchover, which ends open sessions.
    * @default - leadership stays where a failover has put it

@@ -79,6 +79,7 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[], { i
     ...archivingMistakes(settings, given),
     ...logicalMistakes(settings, given),
     ...hostsMistakes(settings, given, inCode),
+    ...firewallMistakes(settings, given),
     ...preferenceMistakes(settings, given),
     ...[standbyMistake(settings) ?? []]
       .flat()
@@ -184,6 +185,13 @@ function tlsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given
     ...(hosts === undefined ? [] : turnedOff.map((key) => about(key, 'with hosts TLS is always required; remove it'))),
     ...(own.length === 0 ? [] : [about(tls === undefined ? 'hosts' : 'tls', clash)]),
   ];
+}
+
+function firewallMistakes({ firewall, hosts }: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  if (firewall === undefined || hosts !== undefined) return [];
+  const cause =
+    'that is for the machines of hosts; remove it, and choose with bindAddress where the ports are published';
+  return [mistake('firewall', given.get('firewall')?.written, given.get('firewall')?.source, cause)];
 }
 
 /** Recorded hosts lack the machines that have gone, and must not keep a command from the cluster. */

@@ -42,6 +42,13 @@ export const asIds: Form = {
   inCode: '. An example is `[4]`',
 };
 
+export const asFirewall: Form = {
+  type: "readonly string[] | 'own'",
+  fromText: (text) => (text.trim() === 'own' ? 'own' : asNames.fromText(text)),
+  inText: '. The networks are a [list](#lists-and-durations)',
+  inCode: ". An example is `['10.0.1.0/24']`",
+};
+
 export const asHosts: Form = {
   type: 'Readonly<Record<number, string | PgraftHost>>',
   fromText: (text) => {

@@ -15,10 +15,12 @@ import { maximumNodes, packagesLabel, patchLabel, releaseLabel } from '../topolo
 import { allowFromSetting } from './allow-from.js';
 import { backupSettings } from './backup.js';
 import { databasesSettings, dropDatabasesSettings, rolesSettings } from './catalog.js';
+import { firewallSetting } from './firewall.js';
 import {
   asByName,
   asDatabases,
   asFeature,
+  asFirewall,
   asFlag,
   asHosts,
   asIds,
@@ -87,6 +89,15 @@ const entries = {
       "The machine of each server, by the server's id from 1 to 9. Use this setting in place of `nodes` to run the servers on several machines",
     see: 'hosts.md',
     propDefault: "all servers run on this machine's engine",
+  },
+  firewall: {
+    variable: 'PGRAFT_FIREWALL',
+    schema: firewallSetting,
+    form: asFirewall,
+    description:
+      "The addresses and CIDR ranges of the clients, in IPv4 or IPv6. The firewall that `provision` installs on the machines of `hosts` admits these networks and the cluster's machines at the cluster's ports, and nobody else. Write `own` if you close those ports with a firewall of your own. A new cluster with `hosts` needs this setting",
+    see: '../guide/production.md',
+    propDefault: 'the cluster closes no port',
   },
   preferredPrimary: {
     variable: 'PGRAFT_PREFERRED_PRIMARY',
