@@ -49,6 +49,9 @@ mkdir -p "$own/docker/volumes" "$own/etc" /var/lib/docker /etc/docker
 mount --bind "$own/docker" /var/lib/docker
 # Docker 20.10 derives the engine's id from a key there
 mount --bind "$own/etc" /etc/docker
+# the firewall stores its rules there
+mkdir -p "$own/local-etc"
+mount --bind "$own/local-etc" /usr/local/etc
 if [[ -n $device ]]; then
     mount -t ext4 -o errors=remount-ro "$device" "$mount_point"
     # Docker would list it as a volume
@@ -58,6 +61,7 @@ hostname "$name"
 ip link set lo up
 cd /
 unset TMPDIR
+[[ ! -e $own/firewall/start.sh ]] || sh -e "$own/firewall/start.sh" </dev/null >&2
 
 "$(command -v sshd)" -D -e -f "$own/sshd_config" </dev/null >>"$own/sshd.log" 2>&1 &
 {
