@@ -6,8 +6,13 @@ import { addressRange } from './allow-from.js';
 
 const fix = 'write ["10.0.1.0/24"], or "own" if you have a firewall of your own';
 
+// in bindAddress, these two stand for every address
+const network = addressRange.refine((text) => text !== '0.0.0.0' && text !== '::', {
+  error: "a single address that no client has; name the clients' network, or add /0 to admit everyone",
+});
+
 const networks = z
-  .array(addressRange, { error: `not a list of the clients' networks; ${fix}` })
+  .array(network, { error: `not a list of the clients' networks; ${fix}` })
   .min(1, { error: `the list is empty; ${fix}` });
 
 /** The networks are normalized, so that another order or spelling is no change. */

@@ -67,7 +67,7 @@ it('the walk edits every setting, or has a reason not to', () => {
     fixed: ['prefix', 'raftPort', 'dockerProvider'],
     // the lived-in database needs its packages, and the store is on the cluster's network
     needed: ['packages', 'subnet'],
-    ofOtherTests: ['hosts', 'postgresVersion', 'maxUpgradePause', 'upgradeWithoutBackup'],
+    ofOtherTests: ['hosts', 'firewall', 'postgresVersion', 'maxUpgradePause', 'upgradeWithoutBackup'],
   };
   const edited = Object.values(features).map(({ setting }) => setting.split('.')[0]);
   expect(new Set([...edited, ...Object.values(others).flat()])).toEqual(new Set(settingNames));
