@@ -13,8 +13,8 @@ const list = (text: string, earlier?: string) => (earlier === undefined ? text :
 
 export const command = openCommand('init')
   .description(
-    'Write the files of an app that declares a cluster. Without --name, it asks for the name, the machines, the bucket, ' +
-      "the place of Terraform's state and the heartbeat. " +
+    'Write the files of an app that declares a cluster. Without --name, it asks for the name, the machines, ' +
+      "the clients' networks, the bucket, the place of Terraform's state and the heartbeat. " +
       'It overwrites no file, and deploys nothing.',
   )
   .option('--name <name>', "the cluster's name, such as shop-db")
@@ -30,7 +30,7 @@ export const command = openCommand('init')
   .option('--recipients <list>', 'public age keys that may restore the backups; without it, a key pair is made', list)
   .option(
     '--firewall <list>',
-    "also write the machines' firewall, for clients in these networks, as in 10.0.1.0/24",
+    "the clients' networks, as in 10.0.1.0/24, or own if you have a firewall of your own; --hosts needs it",
     list,
   )
   .option(

@@ -117,6 +117,7 @@ function propLines(project: Project): string[] {
   if (project.hosts === undefined) return ['nodes: 3,', ...backupLines(project)];
   return [
     ...hostsLines(project.hosts),
+    ...firewallLines(project),
     ...(project.bucket === undefined ? ['backup: false,'] : backupLines(project)),
     'protectData: true,',
     'pooler: true,',
@@ -131,6 +132,11 @@ function hostsLines(machines: readonly Machine[]): string[] {
   );
   const line = `hosts: { ${entries.join(', ')} },`;
   return `  ${line}`.length <= lineWidth ? [line] : ['hosts: {', ...indented(entries.map((one) => `${one},`)), '},'];
+}
+
+function firewallLines({ firewall }: Project): string[] {
+  if (firewall === undefined) return [];
+  return [`firewall: ${firewall === 'own' ? literal(firewall) : `[${firewall.map(literal).join(', ')}]`},`];
 }
 
 function backupLines({ bucket, endpoint, region, certificate, recipients = [] }: Project): string[] {

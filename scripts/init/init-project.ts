@@ -7,7 +7,6 @@ import { gitignoreChange, packageChange, readPackageFile } from './additions.js'
 import { keepKeysAdvice, recipientsFor, type Recipients } from './age-key.js';
 import { appCommand, cdktfJson, mainTs, tsconfigJson } from './app-files.js';
 import { makeChange, newFile, type Change } from './changes.js';
-import { firewallPaths, firewallRules, firewallUnit } from './firewall.js';
 import { nextSteps } from './next-steps.js';
 import { withAnswers, type Ask } from './questions.js';
 import { storeCaChange } from './store-ca.js';
@@ -53,18 +52,12 @@ export async function initProject(directory: string, flags: Flags, ask?: Ask): P
 }
 
 function newFiles(directory: string, project: Project): Change[] {
-  const { hosts = [], certificate, firewall, ci } = project;
+  const { certificate, ci } = project;
   return [
     newFile(directory, 'main.ts', mainTs(project)),
     newFile(directory, 'cdktf.json', cdktfJson, runsApp),
     newFile(directory, 'tsconfig.json', tsconfigJson, () => true),
     ...(certificate === undefined ? [] : [storeCaChange(directory, certificate)]),
-    ...(firewall === undefined
-      ? []
-      : [
-          newFile(directory, firewallPaths.rules, firewallRules(hosts, firewall)),
-          newFile(directory, firewallPaths.unit, firewallUnit),
-        ]),
     ...(ci === undefined ? [] : [newFile(directory, workflowPaths[ci], workflowOf(ci, project))]),
   ];
 }

@@ -2,8 +2,7 @@
 import { installedProgram } from '../../base/commands.mjs';
 import { variableFor } from '../../cluster/settings/heartbeat.js';
 import { keyFile } from './age-key.js';
-import { firewallPaths } from './firewall.js';
-import type { Project } from './values.js';
+import { noNetwork, type Project } from './values.js';
 import { workflowPaths } from './workflow.js';
 
 export interface Circumstances {
@@ -27,10 +26,19 @@ export function nextSteps(project: Project, circumstances: Circumstances): strin
   return [...warningsOf(project, circumstances), 'Next steps:', ...steps, '', `The manual is in ${manual}docs/.`];
 }
 
-function warningsOf({ hosts, bucket, backend, heartbeat, ci }: Project, { manager }: Circumstances): string[] {
+function warningsOf(
+  { hosts, firewall, bucket, backend, heartbeat, ci }: Project,
+  { manager }: Circumstances,
+): string[] {
   if (hosts === undefined) return [];
   return [
     ...(hosts.length < 3 ? ['Warning: with fewer than three machines, the loss of one stops all writes.', ''] : []),
+    ...(String(firewall) === noNetwork
+      ? [
+          'Warning: only clients on the machines can connect. To admit others, add their networks to firewall in main.ts.',
+          '',
+        ]
+      : []),
     ...(bucket === undefined
       ? ['Warning: this cluster has no backups. To add them, see docs/guide/backups.md.', '']
       : []),
@@ -65,15 +73,16 @@ function stepsOf(project: Project, { manager, hasNewPackages, hasKey, isPackageO
     ...(backend?.kind === 's3' ? ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'] : []),
     ...(heartbeat ? [variableFor(name)] : []),
   ];
-  const ports =
-    firewall === undefined
-      ? "Close the machines' ports, which are open to all who reach them. init writes the rules if you add --firewall."
-      : `Install ${firewallPaths.rules} and ${firewallPaths.unit} on each machine.`;
   const deploy = [...variables.map((variable) => `${variable}=…`), installedProgram, 'deploy'].join(' ');
   return [
     hasNewPackages && ['Install the packages that were added to package.json:', `${manager} install`],
-    hosts !== undefined && ['Install Docker on each machine. See docs/guide/production.md#1-prepare-the-machines.'],
-    hosts !== undefined && [`${ports} See docs/guide/production.md#2-close-the-ports.`],
+    hosts !== undefined && [
+      'Prepare the machines. To give the data an empty disk of its own, add a flag such as --disk /dev/sdb:',
+      `${installedProgram} provision`,
+    ],
+    firewall === 'own' && [
+      "Close the cluster's ports to all but its machines and your clients. See docs/reference/machines.md#other-firewalls.",
+    ],
     bucket !== undefined && [`Create the bucket ${bucket} and its S3 keys. See docs/guide/bucket.md.`],
     backend?.kind === 's3' && [
       `Create the bucket ${backend.bucket} for Terraform's state, with S3 keys of its own. See docs/guide/team.md#the-state-in-a-bucket.`,

@@ -1,4 +1,4 @@
-/** Asks for the name, the machines, the bucket, the place of Terraform's state and the heartbeat. */
+/** Asks for the name, the machines, the clients' networks, the bucket, the place of Terraform's state and the heartbeat. */
 import { SettingsError } from '../../cluster/settings/checks.js';
 import { certificateMistakes } from './store-ca.js';
 import {
@@ -7,6 +7,7 @@ import {
   endpointMistakes,
   localState,
   noBucket,
+  noNetwork,
   readValue,
   type Flag,
   type Values,
@@ -41,6 +42,14 @@ const questions: readonly Question[] = [
       'Which machines run the servers, such as deploy@10.0.0.1 deploy@10.0.0.2 deploy@10.0.0.3?\n' +
       'Leave this empty to run three servers on this computer.',
     isOptional: true,
+  },
+  {
+    flag: 'firewall',
+    text:
+      'From which networks do you and your applications connect, such as 10.0.1.0/24? The firewall admits nobody else.\n' +
+      'Leave this empty to admit only clients on the machines, or answer own if you have a firewall of your own.',
+    usual: () => noNetwork,
+    appliesTo: hasMachines,
   },
   {
     flag: 'bucket',

@@ -1,10 +1,10 @@
 /** Reads what `init` was given, by the rules of the settings that the values become. Pure. */
-import { isIP } from 'node:net';
 import type * as z from 'zod';
-import { normalized, rangeMistake } from '../../cluster/address-ranges.js';
+import type { Firewall } from '../../cluster/firewall.js';
 import { machinesOf, type Machine } from '../../cluster/hosts.js';
 import { s3Store } from '../../cluster/settings/backup.js';
 import { SettingsError } from '../../cluster/settings/checks.js';
+import { firewallSetting } from '../../cluster/settings/firewall.js';
 import { hostsSettings } from '../../cluster/settings/hosts.js';
 import { readList } from '../../cluster/settings/list.js';
 import { recipientList } from '../../cluster/settings/recipients.js';
@@ -26,8 +26,7 @@ interface AllValues {
   /** The path of the user's file with the store's CA certificate. */
   readonly certificate: string;
   readonly recipients: readonly string[];
-  /** The clients' networks. */
-  readonly firewall: readonly string[];
+  readonly firewall: Firewall;
   readonly backend: Backend | typeof localState;
   readonly heartbeat: boolean;
   readonly ci: Service;
@@ -44,6 +43,9 @@ export const noBucket = 'none';
 /** In place of a backend, it is the user's choice to keep Terraform's state in a file. */
 export const localState = 'local';
 
+/** In place of the clients' networks, it admits only the machines and what runs on them. */
+export const noNetwork = '127.0.0.1/32';
+
 /** Each throws a SettingsError whose mistakes have the value, the cause and the fix. */
 const readers: { readonly [F in Flag]: (text: string) => AllValues[F] } = {
   name: (text) => parsed(prefix, text, () => text),
@@ -53,7 +55,7 @@ const readers: { readonly [F in Flag]: (text: string) => AllValues[F] } = {
   region: (text) => plainName(s3Store.shape.region, text, 'a region such as eu-west-1'),
   certificate: (text) => parsed(s3Store.shape.certificate.unwrap(), text, () => text),
   recipients: (text) => parsed(recipientList, readList(text), ([index]) => readList(text)[Number(index)] ?? text),
-  firewall: readNetworks,
+  firewall: readFirewall,
   backend: readBackend,
   heartbeat: readHeartbeat,
   ci: (text) =>
@@ -112,6 +114,10 @@ export function completed({ name, bucket, backend, ...others }: Values): Project
   if (values.hosts !== undefined && bucket === undefined)
     mistakes.push(
       `--hosts needs --bucket; give it the S3 bucket for the backups, or write --bucket ${noBucket} if the data needs no backups`,
+    );
+  if (values.hosts !== undefined && values.firewall === undefined)
+    mistakes.push(
+      "--hosts needs --firewall; give it your clients' networks, such as 10.0.1.0/24, or write --firewall own if you have a firewall of your own",
     );
   if (name === undefined)
     mistakes.unshift("init has no terminal on which to ask for the cluster's name; give it as in --name shop-db");
@@ -173,18 +179,11 @@ function readMachines(text: string): readonly Machine[] {
   );
 }
 
-function readNetworks(text: string): readonly string[] {
+function readFirewall(text: string): Firewall {
   const ranges = readList(text);
-  if (ranges.length === 0) refuse(text, "no network; write your clients' network, such as 10.0.1.0/24");
-  const mistakes = ranges.flatMap((range) => {
-    const isIPv6 = isIP(range.replace(/\/.*/, '')) === 6;
-    const cause = isIPv6
-      ? 'the machines listen on IPv4 only; write a network such as 10.0.1.0/24'
-      : rangeMistake(range);
-    return cause === undefined ? [] : [mistake(range, cause)];
-  });
-  if (mistakes.length > 0) throw new SettingsError(mistakes);
-  return normalized(ranges);
+  if (ranges.length === 0)
+    refuse(text, "no network; write your clients' network, such as 10.0.1.0/24, or own for a firewall of your own");
+  return parsed(firewallSetting.unwrap(), text === 'own' ? text : ranges, ([index]) => ranges[Number(index)] ?? text);
 }
 
 function readBackend(text: string): AllValues['backend'] {

@@ -279,7 +279,7 @@ describe('init', () => {
 
     const team = newProject();
     await team.succeed(
-      `${program} init --name shop --hosts deploy@10.0.0.1,deploy@10.0.0.2 --hosts deploy@db3=10.0.0.3 --ci github ` +
+      `${program} init --name shop --hosts deploy@10.0.0.1,deploy@10.0.0.2 --hosts deploy@db3=10.0.0.3 --ci github --firewall 10.0.1.0/24 ` +
         `--bucket shop --endpoint s3.example.com --backend http://127.0.0.1:${ports[0]}/${++checkouts}`,
     );
     const workflow = join(team.folder, '.github/workflows/database.yml');
@@ -290,7 +290,7 @@ describe('init', () => {
 
     const inBucket = newProject();
     await inBucket.succeed(
-      `${program} init --name shop --hosts 10.0.0.1 --bucket shop --endpoint s3.example.com --backend s3://states --heartbeat yes`,
+      `${program} init --name shop --hosts 10.0.0.1 --firewall own --bucket shop --endpoint s3.example.com --backend s3://states --heartbeat yes`,
     );
 
     // one run of the compiler for all three

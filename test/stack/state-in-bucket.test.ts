@@ -63,7 +63,7 @@ async function newRunner(service: Service) {
   const type = async (script: string, env = {}) =>
     run('bash', ['-ec', script], { cwd: folder, env: { ...usual, ...env } });
   const { status, output } = await type(
-    `node_modules/.bin/pgraft-cluster init --name shop-${service} --hosts deploy@10.0.0.1 --ci ${service} ` +
+    `node_modules/.bin/pgraft-cluster init --name shop-${service} --hosts deploy@10.0.0.1 --firewall 10.0.1.0/24 --ci ${service} ` +
       `--bucket shop --endpoint ${endpoint} --certificate store-ca.pem --backend s3://${bucket}`,
   );
   expect(status, output).toBe(0);

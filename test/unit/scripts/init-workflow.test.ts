@@ -21,7 +21,10 @@ const secrets = {
 } as const;
 
 function workflow(service: Service, flags: Flags = store) {
-  const text = workflowOf(service, completed(readFlags({ name: 'my-staging', hosts: '10.0.0.1', ...flags })));
+  const text = workflowOf(
+    service,
+    completed(readFlags({ name: 'my-staging', hosts: '10.0.0.1', firewall: 'own', ...flags })),
+  );
   const path = join(directory, `${service}.yml`);
   writeFileSync(path, text);
   const steps = (job: JobName) => stepsOf(service, job, secrets, path);

@@ -30,9 +30,10 @@ const publicKey = await identityToRecipient(privateKey);
 const identity = await issued();
 
 const local = { name: 'shop-db' };
-const production = { name: 'shop', hosts: 'root@10.0.0.1,root@10.0.0.2,root@10.0.0.3', bucket: 'none' };
+const machines = { hosts: 'root@10.0.0.1,root@10.0.0.2,root@10.0.0.3', firewall: '10.0.1.0/24' };
+const production = { name: 'shop', ...machines, bucket: 'none' };
 const withBucket = { ...production, bucket: 'shop', endpoint: 's3.example.com' };
-const everything = { ...withBucket, firewall: '10.0.1.0/24', backend: 'https://state.example.com/', ci: 'github' };
+const everything = { ...withBucket, backend: 'https://state.example.com/', ci: 'github' };
 
 let directory: string;
 
@@ -91,22 +92,24 @@ describe('what init writes', () => {
 
   it('is what the page on production shows', async () => {
     const page = 'guide/production.md';
-    await init(flagsIn(page, 'Let `init` write the files'));
-    expect(read('main.ts')).toBe(blockIn(page, '3. Deploy', 'ts').replace('age1…', await keyInFile()));
-    expect(read('firewall/pgraft.nft')).toBe(blockIn(page, '2. Close the ports', 'nft'));
-    expect(read('firewall/pgraft-firewall.service')).toBe(blockIn(page, '2. Close the ports', 'ini'));
+    await init(flagsIn(page, '1. Write the app'));
+    expect(read('main.ts')).toBe(blockIn(page, '1. Write the app', 'ts').replace('age1…', await keyInFile()));
   });
 
-  it("has the machines' addresses in the firewall, and their SSH targets in the app", async () => {
+  it("has the machines' SSH targets and addresses, and the clients' networks", async () => {
     await init({
       name: 'shop',
       bucket: 'none',
       hosts: 'deploy@db1:2222=10.1.0.1, 10.1.0.2',
-      firewall: '10.2.0.0/16 10.2.3.0/24 10.3.0.7',
+      firewall: '10.2.0.0/16 10.2.3.0/24 10.3.0.7 FD00::/8',
     });
     expect(read('main.ts')).toContain("hosts: { 1: { ssh: 'deploy@db1:2222', address: '10.1.0.1' }, 2: '10.1.0.2' },");
-    expect(read('firewall/pgraft.nft')).toContain('ip saddr { 10.1.0.1, 10.1.0.2 } accept');
-    expect(read('firewall/pgraft.nft')).toContain('ip saddr { 10.2.0.0/16, 10.3.0.7/32 } tcp');
+    expect(read('main.ts')).toContain("\n  firewall: ['10.2.0.0/16', '10.3.0.7/32', 'fd00::/8'],\n");
+  });
+
+  it('says that the team has a firewall of its own, which then has to close the ports', async () => {
+    expect(await init({ ...production, firewall: 'own' })).toContain("Close the cluster's ports");
+    expect(read('main.ts')).toContain("\n  firewall: 'own',\n");
   });
 
   it.each(['backend', 'docker'])('gives the cluster %s an id that no other construct has', async (name) => {
@@ -252,12 +255,8 @@ describe('in a directory that has files', () => {
     await init(withBucket);
     const main = read('main.ts');
     rmSync(join(directory, 'main.ts'));
-    const printed = await init({ ...withBucket, firewall: '10.0.1.0/24' });
-    expect(printed.match(/(?<=^created +)\S+/gm)).toEqual([
-      'main.ts',
-      'firewall/pgraft.nft',
-      'firewall/pgraft-firewall.service',
-    ]);
+    const printed = await init(withBucket);
+    expect(printed.match(/(?<=^created +)\S+/gm)).toEqual(['main.ts']);
     expect(read('main.ts')).toBe(main);
   });
 
@@ -272,7 +271,6 @@ describe('in a directory that has files', () => {
     ['main.ts', 'mine', 'main.ts exists with other content'],
     ['main.ts/file', '', 'main.ts exists with other content'],
     ['cdktf.json', '{ "app": "npx ts-node app.ts" }', 'cdktf.json exists with other content'],
-    ['firewall/pgraft.nft', '', 'firewall/pgraft.nft exists with other content'],
     ['.github', '', 'database.yml cannot be written, because a file has the name of its folder'],
     ['.gitignore', Buffer.from('\uFEFFdist\r\n', 'utf16le'), '.gitignore is not in UTF-8'],
     ['package.json', Buffer.from('{ "author": "René" }', 'latin1'), 'package.json is not in UTF-8'],
@@ -338,7 +336,8 @@ describe('a wrong value', () => {
     [{ ...withBucket, recipients: `${publicKey},age1x` }, '--recipients "age1x": not an X25519 key'],
     [{ ...withBucket, recipients: privateKey }, '--recipients "AGE-SECRET-KEY-…'],
     [{ ...production, firewall: '10.0.1.1/24' }, 'write 10.0.1.0/24'],
-    [{ ...production, firewall: 'fd00::/8' }, 'IPv4 only'],
+    [{ ...production, firewall: 'own,10.0.1.0/24' }, '--firewall "own": not an address'],
+    [{ ...local, hosts: production.hosts, bucket: 'none' }, '--hosts needs --firewall'],
     [{ ...production, firewall: '' }, 'no network'],
     [{ ...local, backend: 'gs://state' }, 'neither a bucket nor an HTTP backend'],
     [{ ...production, backend: 's3://state' }, '--backend "s3://state": a bucket in the store of the backups'],
@@ -392,6 +391,7 @@ describe('on a terminal', () => {
       'Shop',
       'shop',
       production.hosts,
+      production.firewall,
       'shop',
       '',
       's3.example.com',
@@ -405,17 +405,13 @@ describe('on a terminal', () => {
   });
 
   it('it does not ask for what a flag has given', async () => {
-    await answer(
-      { hosts: production.hosts, firewall: '10.0.1.0/24', backend: 'local', heartbeat: 'no' },
-      'shop',
-      'none',
-    );
-    expect(read('firewall/pgraft.nft')).toContain('10.0.0.3');
+    await answer({ ...machines, backend: 'local', heartbeat: 'no' }, 'shop', 'none');
+    expect(read('main.ts')).toContain(machines.firewall);
   });
 
   it('an empty answer leaves out the backups only on this computer', async () => {
     const store = ['shop.s3.example.com', 's3.example.com', '', ''];
-    const asked = await answer({}, 'shop', production.hosts, '', 'shop', ...store, '', '');
+    const asked = await answer({ firewall: 'own' }, 'shop', production.hosts, '', 'shop', ...store, '', '');
     expect(asked[3]).toMatch(/^"": empty.*\n.*answer none/);
     expect(asked[5]).toContain('the host of the bucket shop');
     rmSync(join(directory, 'main.ts'));
@@ -424,14 +420,20 @@ describe('on a terminal', () => {
   });
 
   it('empty answers give machines a shared state and a heartbeat', async () => {
-    await answer({}, 'shop', production.hosts, 'shop', 's3.example.com', '', '', '', '');
+    await answer({}, 'shop', production.hosts, production.firewall, 'shop', 's3.example.com', '', '', '', '');
     const printed = await init({ ...withBucket, backend: 's3://shop-state', heartbeat: 'yes' });
     expect(printed).not.toMatch(/^(created|Warning)/m);
   });
 
+  it("an empty answer for the clients' networks admits no network, and says so", async () => {
+    await answer({ bucket: 'none', backend: 'local', heartbeat: 'no' }, 'shop', production.hosts, '');
+    expect(read('main.ts')).toContain("\n  firewall: ['127.0.0.1/32'],\n");
+    expect(await init({ ...production, firewall: '127.0.0.1' })).toContain('only clients on the machines can connect');
+  });
+
   it("it asks again for a CA that is missing, and for a state in the backups' bucket", async () => {
     write('ca.pem', identity.authority);
-    const given = { hosts: production.hosts, bucket: 'shop', endpoint: 's3.example.com', region: 'home' };
+    const given = { ...machines, bucket: 'shop', endpoint: 's3.example.com', region: 'home' };
     const asked = await answer(given, 'shop', 'ca.crt', 'ca.pem', 's3://shop', 's3://states', 'n');
     expect(asked[2]).toMatch(/^"ca.crt": there is no such file/);
     expect(asked[4]).toMatch(/^"s3:\/\/shop": the bucket of the backups/);
@@ -440,7 +442,7 @@ describe('on a terminal', () => {
   });
 
   it('without a bucket, the place of the state has to be chosen', async () => {
-    const asked = await answer({}, 'shop', production.hosts, 'none', '', 's3://states', 'local', '');
+    const asked = await answer({ firewall: 'own' }, 'shop', production.hosts, 'none', '', 's3://states', 'local', '');
     expect(asked[4]).toMatch(/^"": neither/);
     expect(asked[5]).toContain('there are no backups');
     expect(read('main.ts')).not.toContain('Backend');
@@ -474,7 +476,7 @@ describe('the next steps', () => {
 
   it('name what a cluster on machines lacks', async () => {
     expect(await init({ ...production, hosts: '10.0.0.1' })).toMatch(
-      /fewer than three[^]*no backups[^]*without a heartbeat[^]*a file on this computer[^]*add --firewall/,
+      /fewer than three[^]*no backups[^]*without a heartbeat[^]*a file on this computer/,
     );
   });
 
@@ -482,6 +484,7 @@ describe('the next steps', () => {
     const printed = await init({ ...withBucket, backend: 's3://states', heartbeat: 'yes' });
     expect(printed).toMatch(/Create the bucket shop [^]*Create the bucket states [^]*Create a check/);
     expect(printed.match(/(?<=^ +)\S.*pgraft-cluster.*/gm)).toEqual([
+      'npx --no-install pgraft-cluster provision',
       'PGRAFT_S3_KEY=… PGRAFT_S3_SECRET=… AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=… SHOP_HEARTBEAT_URL=… npx --no-install pgraft-cluster deploy',
       'npx --no-install pgraft-cluster status',
       'npx --no-install pgraft-cluster drill --faults --reboot',
