@@ -61,9 +61,11 @@ export const commands: Benchmark = {
 async function measureCases(chosen: readonly Case[], tools: Tools, rig?: Rig): Promise<Series[]> {
   // as in the measurements that the limits were set against
   const context = rig && { hosts: hostsSetting(rig.hosts), backup: false, protectData: false };
+  // the release does not have this setting
+  const own = context && { ...context, firewall: 'own' };
   const sides: Side[] = [];
   try {
-    sides.push({ label: 'this checkout', project: await ClusterProject.open(context, '-own'), rig });
+    sides.push({ label: 'this checkout', project: await ClusterProject.open(own, '-own'), rig });
     const released = await ClusterProject.open(context, '-released');
     sides.push({ label: baseline.version, project: released, rig });
     await released.checkOut(baseline.commit);

@@ -7,6 +7,8 @@ const backend = 'https://state.example.com';
 const s3 = { endpoint: 's3.example.com' };
 /** The public age keys of those who may restore. */
 const recipients = ['age1…'];
+/** The networks from which clients connect. */
+const firewall = ['10.0.2.0/24'];
 const staging = { hosts: { 1: 'deploy@10.0.1.1' } };
 const production = { hosts: { 1: 'deploy@10.0.0.1', 2: 'deploy@10.0.0.2', 3: 'deploy@10.0.0.3' } };
 
@@ -26,6 +28,7 @@ class ShopStack extends TerraformStack {
     });
     const db = new PgraftCluster(this, 'db', {
       prefix,
+      firewall,
       backup: { s3: { bucket: `${prefix}-backups`, ...s3 }, recipients },
       protectData: true,
       ...props,

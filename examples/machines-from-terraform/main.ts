@@ -11,6 +11,8 @@ const user = 'deploy';
 const s3 = { bucket: 'shop', endpoint: 's3.example.com', region: 'eu-west-1' };
 /** The public age keys of those who may restore. */
 const recipients = ['age1…'];
+/** The networks from which clients connect. */
+const firewall = ['10.0.2.0/24'];
 /** The machines that you take out of the cluster, as in `{ 1: { ssh: 'deploy@10.0.0.1', state: 'lost' } }`. */
 const marked: Record<number, PgraftHost> = {};
 
@@ -21,6 +23,7 @@ const app = new App();
 const stack = new TerraformStack(app, 'production');
 new PgraftCluster(stack, 'shop-production', {
   hosts: { ...hosts, ...marked },
+  firewall,
   backup: { s3, recipients },
   protectData: true,
   pooler: true,

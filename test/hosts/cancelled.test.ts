@@ -25,6 +25,7 @@ async function hostsGround(): Promise<Ground> {
       hosts: hostsSetting(rig.hosts.slice(0, servers)),
       pooler: true,
       backup: false,
+      firewall: 'own',
       // its life ends with a destroy
       protectData: false,
     }),

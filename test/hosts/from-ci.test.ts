@@ -45,6 +45,7 @@ beforeAll(async () => {
   constants = {
     backend: `http://${operatorAddress}:${statePort}`,
     staging: { hosts: { 1: rig.host(1).ssh }, postgresPort: 5442, raftPort: 7011, healthPort: 8018 },
+    firewall: 'own',
     s3,
     recipients: [await identityToRecipient(ageKey)],
   };

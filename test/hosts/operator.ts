@@ -18,8 +18,14 @@ export const commandDeadline = 10 * 60_000;
 /** The usual ports, which every test host has free. */
 const usualPorts = { postgresPort: 5432, raftPort: 7001 };
 
-/** A new cluster on machines must say whether it has backups. `backup: undefined` in a context takes this answer back. */
-const usual = { ...usualPorts, backup: false };
+/**
+ * A new cluster on machines must say whether it has backups, and who closes its ports. `undefined` in a context takes
+ * such an answer back, as code for a released version needs it for `firewall`.
+ */
+function withUsual(context: Context, { env = {} }: OperatorOptions): Context {
+  const hasHosts = context['hosts'] !== undefined || 'PGRAFT_HOSTS' in env;
+  return { ...usualPorts, backup: false, ...(hasHosts && { firewall: 'own' }), ...context };
+}
 
 export class Operator {
   private constructor(
@@ -30,7 +36,7 @@ export class Operator {
 
   /** All operators of one test file have the same prefix. */
   static async open(rig: Rig, context: Context = {}, options: OperatorOptions = {}): Promise<Operator> {
-    return new Operator(rig, await ClusterProject.open({ ...usual, ...context }), options);
+    return new Operator(rig, await ClusterProject.open(withUsual(context, options)), options);
   }
 
   get prefix(): string {
@@ -43,7 +49,7 @@ export class Operator {
   }
 
   configure(context: Context): void {
-    this.project.configure({ ...usual, ...context });
+    this.project.configure(withUsual(context, this.options));
   }
 
   async run(command: readonly string[], options: RunOptions = {}): Promise<Ended> {

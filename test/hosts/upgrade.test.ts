@@ -36,7 +36,7 @@ showLogsOfFailed(() => operator);
 describe("a cluster of 0.1.2 with poolers, whose state lacks the machines' newer hooks,", () => {
   beforeAll(async () => {
     rig = await openRig(3);
-    settings = { hosts: hostsSetting(rig.hosts), pooler: true, bindAddress: '0.0.0.0' };
+    settings = { hosts: hostsSetting(rig.hosts), pooler: true, bindAddress: '0.0.0.0', firewall: undefined };
     operator = await Operator.open(rig, settings);
     await operator.project.checkOut('7b03924');
     buildImages();
@@ -70,7 +70,7 @@ describe('a cluster of 0.4.0 whose settings mention neither backup nor protectDa
 
   beforeAll(async () => {
     rig = await openRig(3);
-    settings = { hosts: hostsSetting(rig.hosts), backup: undefined };
+    settings = { hosts: hostsSetting(rig.hosts), backup: undefined, firewall: undefined };
     operator = await Operator.open(rig, settings);
     await operator.project.checkOut('242d6835');
     buildImageOf(operator.project.directory);

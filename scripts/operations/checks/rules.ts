@@ -24,6 +24,7 @@ import { tryTls } from '../tls/users-certificate.js';
 import { checkBackupChoice, lacksBackupChoice } from './backup-check.js';
 import { checkData, checkPostgresVersion, checkUpgrade } from './data-checks.js';
 import { markedRefusals } from './expect-machines.js';
+import { checkFirewall, lacksOwnFirewall } from './firewall-check.js';
 import { checkRestore, checkSource } from './first-data-checks.js';
 import { checkHost } from './host-check.js';
 import { checkMarker } from './marker-check.js';
@@ -95,6 +96,13 @@ const table = [
     concerns: lacksBackupChoice,
     needs: ['machines', 'servers'],
     check: checkBackupChoice,
+  },
+  {
+    name: 'firewall',
+    about: "the machines' firewall",
+    concerns: lacksOwnFirewall,
+    needs: ['machines', 'servers'],
+    check: checkFirewall,
   },
   {
     name: 'postgres version',
