@@ -14,7 +14,7 @@ export interface Mounts {
   readonly isUnmanaged: boolean;
 }
 
-const defaultDirectory = '/var/lib/docker';
+export const defaultDirectory = '/var/lib/docker';
 const ofSystem = ['/', '/var'];
 
 /** `docker info` is slow, and hangs while Docker waits. So it runs only if some mount is missing. */

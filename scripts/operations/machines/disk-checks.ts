@@ -1,6 +1,8 @@
 /** Keeps a deploy or a command from taking a disk that is not mounted for data that is lost. */
+import { commandName } from '../../../base/commands.mjs';
 import { isActive, machineName } from '../../../cluster/hosts.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
+import { defaultDirectory } from '../../access/data-disk.js';
 import type { ClusterObjects } from '../../access/docker.js';
 import type { Engines } from '../../access/engines.js';
 import { UserError } from '../../lib/errors.js';
@@ -57,9 +59,13 @@ export function diskFindings(
     required === undefined
       ? 'and whether Docker waits for that mount could not be checked, because "systemctl show docker" fails there'
       : 'and Docker would also start without that mount';
+  const fix =
+    own === defaultDirectory
+      ? `"${commandName('provision', '--disk', `${machine.id}=<device>`)}" makes Docker wait for it, and formats nothing`
+      : `docker.service needs a drop-in with RequiresMountsFor=${own}`;
   return {
     remark:
       `${machineName(machine)} has Docker's data on the mount ${own}, ${finding}. After a boot without the disk, its server ` +
-      `would seem to have lost its data; docker.service needs a drop-in with RequiresMountsFor=${own} (docs/guide/data-disk.md#a-disk-that-is-mounted-already)`,
+      `would seem to have lost its data; ${fix} (docs/guide/data-disk.md#a-disk-that-is-mounted-already)`,
   };
 }

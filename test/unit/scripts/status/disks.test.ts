@@ -86,7 +86,7 @@ describe('a deploy', () => {
   });
 
   it.each<[Setup, RegExp]>([
-    [{ mounted: data }, /^machine 2 .* would also start without that mount.*RequiresMountsFor=\/var\/lib\/docker /],
+    [{ mounted: data }, /^machine 2 .* would also start without that mount.*provision.* --disk 2=<device>" /],
     [{ mounted: '/data', directory: '/data/docker' }, /RequiresMountsFor=\/data /],
     [{ mounted: `${data}/volumes` }, /RequiresMountsFor=\/var\/lib\/docker\/volumes /],
     [{ mounted: data, requires: null }, /could not be checked/],
