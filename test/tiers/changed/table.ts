@@ -87,6 +87,7 @@ export const table: readonly Row[] = [
     ],
   },
   { paths: ['monitoring/*'], checks: [], tests: ['support/monitoring-files'] },
+  { paths: ['machine/pgraft-disk'], checks: ['shellcheck'], tests: ['hosts/systemd/data-disk'] },
   { paths: ['machine/*'], checks: ['shellcheck'], tests: ['hosts/ports-program', 'hosts/firewall'] },
   { paths: ['bench/*'], checks: [...typescript, 'shellcheck'] },
   {
