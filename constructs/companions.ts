@@ -2,6 +2,7 @@
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { portsInside } from '../cluster/endpoints.js';
+import { portsTrigger } from '../cluster/firewall-triggers.js';
 import { boundAddress, onMachine } from '../cluster/hosts.js';
 import { type Companion, companionTag } from '../cluster/image-tag.js';
 import type { PoolerSettings } from '../cluster/pooler.js';
@@ -73,7 +74,11 @@ export class Companions extends Construct {
       context,
       input: { hook: `${companion}-image`, prefix },
       // it also copies the image to a new machine, and to none before the machines are checked
-      triggers: { image: tag, ...(machines && { nodes: nodes.map((node) => node.id).join(',') }) },
+      triggers: {
+        image: tag,
+        ...(machines && { nodes: nodes.map((node) => node.id).join(',') }),
+        ports: this.#ports(context, companion),
+      },
       dependsOn: machines ? [guard] : [],
     });
     return { declared: containers.map((one) => declareContainer(this, site, one, { tag, image })), hooks: [] };
@@ -94,7 +99,7 @@ export class Companions extends Construct {
       const image = declareHook(scope, {
         context,
         input: { hook: 'pooler-image', prefix, node },
-        triggers: { image: tag },
+        triggers: { image: tag, ports: this.#ports(context, 'pooler') },
         dependsOn: [guard],
       });
       const own = containers.filter(({ machine }) => machine === node);
@@ -113,6 +118,12 @@ export class Companions extends Construct {
       declared: parts.flatMap(({ declared }) => declared),
       hooks: [...rolls, ...parts.map(({ start }) => start)],
     };
+  }
+
+  /** A token, because the session port is not settled yet. */
+  #ports({ cluster, settled }: HookContext, companion: Companion): string | undefined {
+    const produce = () => portsTrigger(settled(), companion);
+    return portsTrigger(cluster, companion) && coreOf(this).Lazy.stringValue({ produce });
   }
 }
 

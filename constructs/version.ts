@@ -3,6 +3,7 @@ import type { TerraformResource } from 'cdktf';
 import type { Construct } from 'constructs';
 import { programVersion } from '../base/version.mjs';
 import { declarationHash } from '../cluster/declaration.js';
+import { firewallTrigger } from '../cluster/firewall-triggers.js';
 import { placementTriggers } from '../cluster/preferred-primary.js';
 import { declareHook, passingCatalog, type HookContext } from './hook.js';
 import { coreOf } from './resource.js';
@@ -31,6 +32,7 @@ export function declareVersion(
       ...placementTriggers(context.cluster),
       // the review reads a change of the setting here
       imageRepository: context.cluster.server.repository,
+      firewall: firewallTrigger(context.cluster),
     },
     dependsOn: shielded,
     environment: passingCatalog(context),

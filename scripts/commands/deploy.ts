@@ -27,6 +27,7 @@ import { withoutCredentials, withoutSecrets } from '../plan/redact.js';
 import type { Review } from '../plan/review.js';
 import { paintFor } from '../status/format.js';
 import { statusPage } from '../status/status-page.js';
+import { removeGoneRules } from '../app/remove-gone-rules.js';
 import { renewCertificates } from '../app/renew-certificates.js';
 import { renewHeartbeats } from '../app/renew-heartbeats.js';
 
@@ -84,6 +85,7 @@ async function deployApp(stack: string | undefined): Promise<void> {
     async finish({ plan }) {
       await renewCertificates(plan.stack.clusters);
       await renewHeartbeats(plan.json);
+      await removeGoneRules(plan.stack.clusters);
     },
   });
 }

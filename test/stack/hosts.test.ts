@@ -125,6 +125,19 @@ describe('the stack of a cluster with hosts', () => {
     expect(synthesize().text).not.toContain('self.input.hosts');
   });
 
+  it('runs only Version for other networks, and a hook before a companion listens on another port', () => {
+    const closed = { ...companions, firewall: ['10.0.1.0/24'] };
+    const before = own(three, closed);
+    const changedBy = (props: PgraftClusterProps) => {
+      const after = own(three, { ...closed, ...props });
+      const stored = (one: Template, address: string) => JSON.stringify({ ...blockAt(one, address), provisioner: [] });
+      return addressesIn(after).filter((address) => stored(before, address) !== stored(after, address));
+    };
+    expect(changedBy({ firewall: ['10.0.7.0/24'] })).toEqual(['terraform_data.db-version']);
+    expect(changedBy({ exporter: { port: 9200 } })).toContain('terraform_data.db-exporter-image');
+    expect(changedBy({ pooler: { sessionPort: 7777 } })).toContain('terraform_data.db-pooler-image2');
+  });
+
   it('changes no other server, and not the guard, when a machine is replaced', () => {
     const after = synthesize({ hosts: hostsIn(replaced), ...companions });
     for (const address of ['docker_container.replica1', 'docker_container.rw-3', 'docker_volume.replica2_data']) {

@@ -23,6 +23,7 @@ import { catchUpForDestroy } from './catch-up.js';
 import { noteIn, progressIn } from '../../operations/deploy/deploy-lines.js';
 import { expectAnswering } from '../../operations/checks/expect-machines.js';
 import { removeLeftovers } from '../../operations/deploy/sweep.js';
+import { removeUnusedRules } from '../../operations/firewall/remove-rules.js';
 import { whyUnreachable } from '../../access/engines.js';
 import { objectsOf, type RemovedObject } from '../../operations/shared/labelled-objects.js';
 import { initialize } from '../saved-plan.js';
@@ -106,6 +107,8 @@ async function remove(
         removalCommands(left).join(' && '),
     );
   }
+  // Terraform does not run Sweep if Guard was killed, and Sweep spares a machine that has a leftover
+  await removeUnusedRules(settings.prefix, { docker, report: progressReport(progress) });
   for (const machine of docker.machines?.filter(isLost) ?? []) {
     progress.print(
       `warning: ${machineName(machine)} is marked lost and was not asked; its disk may still have the data`,

@@ -12,6 +12,7 @@ import { programVersion } from '../../../base/version.mjs';
 import { catalogTriggers } from '../../../cluster/catalog.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import { declarationHash, type Declaration } from '../../../cluster/declaration.js';
+import { firewallTrigger, portsTrigger } from '../../../cluster/firewall-triggers.js';
 import { hookAddress, hookNames, type HookName } from '../../../cluster/hooks.js';
 import { onMachine } from '../../../cluster/hosts.js';
 import { settingTriggers } from '../../../cluster/join-triggers.js';
@@ -262,12 +263,16 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
   },
   credentials: asDeclared,
   'role-credentials': () => undefined,
-  'pooler-image': asDeclared,
+  'pooler-image': (_declared, { applied }) => ({
+    triggers: { ports: applied && portsTrigger(applied.cluster, 'pooler') },
+  }),
   'pooler-roll': ofCompanions('rw', 'ro'),
   'pooler-start': ofCompanions('rw', 'ro'),
   'pooler-resume': ofCompanions('rw', 'ro'),
   pooler: ofCompanions('rw', 'ro'),
-  'exporter-image': asDeclared,
+  'exporter-image': (_declared, { applied }) => ({
+    triggers: { ports: applied && portsTrigger(applied.cluster, 'exporter') },
+  }),
   exporter: (declared, present, ids) => {
     const hasPoolers = ofCompanions('rw')(declared, present, ids)?.triggers?.['containers'] !== '';
     const { triggers } = ofCompanions('exporter')(declared, present, ids) ?? {};
@@ -286,6 +291,7 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
         containers: ids,
         ...(applied && { declaration: finished, ...placementTriggers(applied.cluster) }),
         imageRepository: applied?.cluster.server.repository,
+        firewall: applied && firewallTrigger(applied.cluster),
       },
     };
   },

@@ -164,6 +164,9 @@ export async function prepareRestore(
     const server = await buildServer(wanted, report);
     const readStored = once(async () => askStore('list-passwords', archive, { prefix, server, end }, live.docker));
     const original = await readOriginal(live, { settings, ofApp, readStored });
+    // also the copy's own value, or its next deploy from a shell without that variable would open its ports
+    const { firewall = original.firewall } = wanted;
+    if (wanted.hosts !== undefined && firewall !== undefined) rememberSettings(as, { firewall });
     const kept = keepPasswords === true ? await readStored() : undefined;
     await engine.createVolume(volume, `${clusterLabel}=${as}`);
     const restored = await restoreData({

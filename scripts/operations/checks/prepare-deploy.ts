@@ -23,6 +23,8 @@ import { findTls, keepTls, tlsIn } from '../../access/server-tls.js';
 import { siteIfKnown } from '../../access/site.js';
 import { merged } from '../../preflight/findings.js';
 import { buildCompanionImage, buildImage } from '../machines/build-image.js';
+import { Widening } from '../firewall/widen-rules.js';
+import { beginsEmpty } from './empty-data.js';
 import { trialTitle } from '../shared/step-titles.js';
 import { checkMarker } from './marker-check.js';
 import { pullMarker } from './stack-state.js';
@@ -53,7 +55,8 @@ type Given = Pick<Deploy, 'cluster' | 'docker' | 'report' | 'marker' | 'ofMachin
 const patience = 3_600;
 
 /**
- * Takes the lock on the machines, settles an interrupted upgrade, builds the images, and records this version.
+ * Takes the lock on the machines, settles an interrupted upgrade, builds the images, widens the firewall's rules,
+ * and records this version.
  *
  * @throws UserError when the build fails or a rule refuses the deploy; no server was touched
  */
@@ -76,12 +79,14 @@ export async function checkAndPrepareDeploy(
     const [seen, ofMachines] = await Promise.all([look(cluster, tools), checkMachines(cluster, tools.docker)]);
     // not noted in the record, which a newer version may have written
     refuseNewerIn(seen);
+    const widening = new Widening(cluster, tools.docker);
     try {
-      await actBetweenRules(await pendingDeploy({ cluster, ...tools, marker, ofMachines }, seen));
+      await actBetweenRules(await pendingDeploy({ cluster, ...tools, marker, ofMachines }, seen), widening);
       recordMachines(cluster);
       changeRecord(prefix, { tried: { settings, run } });
     } catch (error) {
       changeRecord(prefix, { tried: { settings, problem: messageOf(error), run } });
+      for (const problem of await widening.takeBack()) tools.report.note(`warning: ${problem}`);
       throw error;
     }
   };
@@ -101,7 +106,7 @@ async function pendingDeploy(given: Given, observed?: Deploy['seen']): Promise<D
 }
 
 /** It observes the cluster again only after it has taken the lock, settled an upgrade or built the image. */
-async function actBetweenRules(first: Deploy): Promise<void> {
+async function actBetweenRules(first: Deploy, widening: Widening): Promise<void> {
   const { cluster, docker, report } = first;
   const tools = { docker, report };
   let deploy = first;
@@ -144,7 +149,7 @@ async function actBetweenRules(first: Deploy): Promise<void> {
     await checkSignalsAgain();
   }
   if (deploy.isTrialDue) {
-    await tryNewMachines(deploy);
+    await tryNewMachines(deploy, widening);
     await closeArchivesToRestore(cluster, docker);
     await pass('own backups');
     // the quickest trial comes first
@@ -158,6 +163,7 @@ async function actBetweenRules(first: Deploy): Promise<void> {
   await pass('site');
   await fetchSecrets(deploy);
   const { restore } = await pass();
+  await widenFirewall(deploy, widening);
   // the hooks that follow would wait for the lost cluster's leader
   if (restore?.acts === true) forgetLostCluster(cluster.prefix);
   await prepareServers(deploy);
@@ -169,8 +175,18 @@ async function holdVolumes({ cluster, docker, report }: Deploy): Promise<void> {
   if (unheld !== undefined) await hold(unheld, [], { docker, report });
 }
 
-async function tryNewMachines({ cluster, ends, report }: Deploy): Promise<void> {
+/** Only a cluster that would begin empty is refused for a firewall that fails. Any other deploy may be urgent. */
+async function widenFirewall(deploy: Deploy, widening: Widening): Promise<void> {
+  const hasNewMachine = deploy.ends.some(({ isNew }) => isNew);
+  const problems = await widening.widen(deploy.seen.objects, { hasNewMachine });
+  if (problems.length === 0) return;
+  enforce((await beginsEmpty(deploy)) ? { refusals: problems } : { warnings: problems }, deploy.report);
+}
+
+async function tryNewMachines(deploy: Deploy, widening: Widening): Promise<void> {
+  const { cluster, ends, report } = deploy;
   if (!ends.some(({ isNew }) => isNew)) return;
+  await widenFirewall(deploy, widening);
   await report.step("the machines reach each other's ports", async () => {
     enforce(await tryPorts(cluster, ends), report);
   });

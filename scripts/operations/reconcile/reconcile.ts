@@ -81,6 +81,7 @@ async function runPass<T>(declaration: Declaration, pass: Pass, finish: (run: Ru
     run.site = site;
     const ofMode = pass.steps.filter(({ modes }) => modes[mode] === 'run');
     for (const [index, step] of ofMode.entries()) await applyIfDue(run, step, ofMode.slice(index + 1));
+    if (run.failure !== undefined) throw run.failure;
     return await finish(run);
   } finally {
     tools.sessions.close();

@@ -2,6 +2,7 @@
 import type { Step } from '../shared/step.js';
 import { backups, beginEmpty, firstBackup, records, storedPasswords } from './backup-steps.js';
 import { access, authority, catalog, certificates, credentials } from './client-steps.js';
+import { firewall } from './firewall-step.js';
 import { companions, servers } from './health.js';
 import { declaration, firstCall, heartbeat, version } from './record-steps.js';
 import {
@@ -52,6 +53,8 @@ export const steps: readonly Step[] = [
   { name: 'version', hooks: ['join', 'version'], modes: anySite, ...version },
   // before a hook applies any of it, so that no repair takes back what a failed deploy has done
   { name: 'declaration', hooks: ['join', 'catalog', 'version'], modes: anySite, ...declaration },
+  // before the waits, because wrong rules may keep the servers apart. Version follows the removal of old containers
+  { name: 'firewall', hooks: ['version'], beforeDeploy: true, modes: anySite, ...firewall },
   { name: 'site', hooks: ['join', 'version'], modes: anySite, ...site },
   // both spread all records, which a new volume lacks
   { name: 'records', hooks: ['version'], modes: anySite, ...records },

@@ -57,6 +57,8 @@ export interface Run extends Declaration {
   healthy?: ClusterView | undefined;
   /** This pass has given the servers a new URL for the heartbeat. @default false */
   hasNewUrl?: boolean;
+  /** Is thrown after the last step, because it must keep no other step from its work. @default - there is none */
+  failure?: Error;
 }
 
 export interface Work {

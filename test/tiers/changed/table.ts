@@ -106,6 +106,7 @@ export const table: readonly Row[] = [
     ['scripts/plan/*', 'scripts/commands/plan.ts'],
     'cluster/start cluster/review cluster/refusals cluster/shared-cluster cluster/examples hosts/lifecycle',
   ),
+  feature(['scripts/operations/firewall/*'], 'hosts/lifecycle hosts/operate hosts/company'),
   feature(
     ['scripts/migrations/*'],
     'cluster/upgrade cluster/upgrade-damaged cluster/upgrade-hints cluster/upgrade-declared extension/server/verify-readers hosts/upgrade',

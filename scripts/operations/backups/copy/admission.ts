@@ -14,6 +14,8 @@ export interface Original {
   /** Its servers or the app's code have given `catalog`. Otherwise that is from the settings of this command. */
   readonly isDeclared: boolean;
   readonly requiresTls: boolean;
+  /** @default - it does not have that setting */
+  readonly firewall?: ClusterSettings['firewall'];
   readonly postgresSettings: Readonly<Record<string, string>>;
 }
 

@@ -37,17 +37,26 @@ export async function readOriginal(live: Live, { settings, ofApp, readStored }: 
   ]);
   // a server without rules may have lost them with its data, so that proves nothing
   const inForce = access?.newest?.policy;
+  const code = ofApp ?? settings;
+  const firewall = applied?.cluster.firewall ?? code.firewall;
   if (applied !== undefined) {
     const { cluster, catalog } = applied;
     const requiresTls = cluster.tls?.required ?? false;
-    return { inForce, logins, catalog, isDeclared: true, requiresTls, postgresSettings: declaredSettings(cluster) };
+    return {
+      inForce,
+      logins,
+      catalog,
+      isDeclared: true,
+      requiresTls,
+      firewall,
+      postgresSettings: declaredSettings(cluster),
+    };
   }
-  const code = ofApp ?? settings;
   const { tls, hosts, requireTls = hosts !== undefined, postgresSettings } = code;
   // the archive tells only that there was TLS, and not whether it was required
   const hadTls = ofApp === undefined && tls === undefined && !requireTls && (await readStored()).some(isAuthorityLine);
   const declared = { catalog: catalogOf(code), isDeclared: ofApp !== undefined, postgresSettings };
-  return { inForce, logins, ...declared, requiresTls: requireTls || hadTls };
+  return { inForce, logins, ...declared, firewall, requiresTls: requireTls || hadTls };
 }
 
 async function readLoginNames(live: Live): Promise<string[] | undefined> {

@@ -5,7 +5,7 @@ import { declarationHash } from '../../../../../cluster/declaration.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { rebuildState, type Present } from '../../../../../scripts/operations/adoption/rebuilt-state.js';
 import { mismatchWithHosts } from '../../../../../scripts/app/standalone/adopt.js';
-import { threeMachines } from '../../fake-machines.js';
+import { clusterOn, threeMachines } from '../../fake-machines.js';
 import { container } from '../../fakes.js';
 
 const docker = 'registry.terraform.io/kreuzwerker/docker';
@@ -41,6 +41,7 @@ const plan = JSON.stringify({
     hook('catalog', { hook: 'catalog' }, { declared: 'declared' }),
     hook('protect', { hook: 'protect', protected: 'no' }, { protected: 'no' }),
     hook('version', { hook: 'version' }, { version: '0.3.0' }),
+    hook('exporter-image', { hook: 'exporter-image' }, { ports: 'declared' }),
     hook('teardown', { hook: 'teardown' }, undefined),
   ],
   configuration: {
@@ -189,6 +190,13 @@ describe('a rebuilt Terraform state', () => {
       join: join?.['id'],
     });
     expect(rebuilt().attributes('terraform_data.catalog')).toBeUndefined();
+  });
+
+  it('has the firewall and the ports that were applied, so that the hooks of an edit run', () => {
+    const applied = { cluster: clusterOn(threeMachines, { firewall: ['10.0.1.0/24'], exporter: true }) };
+    const { attributes } = rebuilt({ applied, version: '0.3.0' });
+    expect(attributes('terraform_data.version')).toHaveProperty('triggers_replace.value.firewall', '["10.0.1.0/24"]');
+    expect(attributes('terraform_data.exporter-image')).toHaveProperty('triggers_replace.value.ports', '9187');
   });
 
   it('has the drops that are done, so that a database which has come back stays', () => {

@@ -11,6 +11,7 @@ import { reviewsOf, type ReviewOptions } from '../../../../../scripts/operations
 import { checkAndPrepareDeploy } from '../../../../../scripts/operations/checks/prepare-deploy.js';
 import { rules } from '../../../../../scripts/operations/checks/rules.js';
 import type { Rule } from '../../../../../scripts/operations/checks/walk-rules.js';
+import { Widening } from '../../../../../scripts/operations/firewall/widen-rules.js';
 import { holdMachinesForRun } from '../../../../../scripts/operations/machines/lock.js';
 import { currentArchive } from '../../../../../scripts/state/archives.js';
 import { changeRecord } from '../../../../../scripts/state/deploy-record.js';
@@ -80,6 +81,22 @@ describe('the rules as they are', () => {
     await (await edited(world)).hooks();
     expect(world.notes).toEqual([]);
     expect(world.changesLike(/record version/)).toHaveLength(3);
+  });
+
+  it('widen the firewall only after the last of them, and take that back if the deploy is refused', async () => {
+    const { hooks } = await edited(new FakeWorld());
+    const [widen, takeBack] = [vi.spyOn(Widening.prototype, 'widen'), vi.spyOn(Widening.prototype, 'takeBack')];
+    addRule({});
+    await expect(hooks()).rejects.toThrow('it is Friday');
+    expect([widen.mock.calls.length, takeBack.mock.calls.length]).toEqual([0, 1]);
+  });
+
+  it('only warn an existing cluster of a firewall that fails', async () => {
+    const world = new FakeWorld();
+    const { hooks } = await edited(world);
+    vi.spyOn(Widening.prototype, 'widen').mockResolvedValue(['the rules cannot be set']);
+    await hooks();
+    expect(world.notes).toEqual(['warning: the rules cannot be set']);
   });
 
   it("judge no server of another state's cluster", async () => {

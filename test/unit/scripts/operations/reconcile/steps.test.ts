@@ -31,6 +31,7 @@ describe('a step follows what it depends on', () => {
     ['secrets', 'servers', 'an emptied server clones only with its secrets'],
     ['settings', 'restarts', 'a restart brings into force what was sent'],
     ['tls', 'servers', 'a server without its certificate reaches no other'],
+    ['firewall', 'servers', 'wrong rules may keep the servers apart'],
     ['site', 'servers', 'a server that missed a promotion is no member'],
     ['records', 'backups', 'the sealed key has what the data needs'],
     ['backups', 'upgrade', 'an upgrade begins with a backup'],
@@ -73,6 +74,19 @@ describe('a step follows what it depends on', () => {
   });
 });
 
+it('a failure that a step has put off ends the hook after its last step', async () => {
+  const [first, last] = ['firewall', 'registry'].map((name) => steps.find((step) => step.name === name));
+  await stepsOf(async ({ world, east }) => {
+    if (first === undefined || last === undefined) throw new Error('a step is missing');
+    vi.mocked(first.apply).mockImplementation(async (run) => {
+      run.failure = new Error('put off');
+      return Promise.resolve([]);
+    });
+    await expect(world.hook(east, 'version')).rejects.toThrow('put off');
+    expect(last.apply).toHaveBeenCalled();
+  });
+});
+
 describe('a hook runs its own steps', () => {
   it.each([
     [
@@ -83,8 +97,8 @@ describe('a hook runs its own steps', () => {
     ['catalog', 'declaration access catalog certificates', 'declaration access certificates'],
     [
       'version',
-      'version declaration site records heartbeat begin empty access architecture extensions catalog takeover images first backup preference first call registry',
-      'version declaration site records heartbeat access takeover images first call registry',
+      'version declaration firewall site records heartbeat begin empty access architecture extensions catalog takeover images first backup preference first call registry',
+      'version declaration firewall site records heartbeat access takeover images first call registry',
     ],
     ['protect', 'protection', 'protection'],
     ['pooler', 'companions', ''],
@@ -102,7 +116,7 @@ describe('a hook runs its own steps', () => {
   it('and a cluster that needs a deploy gets only what that deploy may need', async () => {
     const pass = async ({ world, east }: TwoSites) =>
       world.command(east, async () => reconcileBeforeDeploy(east.declaration, world));
-    expect(await stepsOf(pass)).toEqual(['secrets', 'backups', 'pause', 'architecture']);
+    expect(await stepsOf(pass)).toEqual(['secrets', 'firewall', 'backups', 'pause', 'architecture']);
   });
 });
 
