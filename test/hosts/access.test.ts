@@ -8,7 +8,7 @@ import { showLogsOfFailed } from '../support/failed-logs.js';
 import { ensureImage } from '../support/image.js';
 import { psql } from './application.js';
 import { beginLongQuery, startBalancer, type LongQuery } from './balancer.js';
-import { closePorts } from './guide.js';
+import { installFirewall } from './firewall.js';
 import { commandDeadline, hostsSetting, Operator } from './operator.js';
 import { openRig, type Rig } from './rig.js';
 import { addressOf, operatorAddress } from './rig/network.js';
@@ -48,8 +48,10 @@ beforeAll(async () => {
   rig = await openRig(4);
   await rig.host(1).load(ensureImage());
   const hosts = hostsSetting(rig.hosts.slice(0, 3));
+  for (const id of machines) await installFirewall(rig.host(id));
   operator = await Operator.open(rig, {
     hosts,
+    firewall: [operatorAddress, addressOf(4)],
     pooler: true,
     bindAddress: 'machine',
     allowFrom: [operatorAddress],
@@ -86,7 +88,7 @@ it('is healthy, though the status comes from an address that the poolers refuse'
   expect(await operator.must('status')).toContain('Cluster is healthy');
 });
 
-describe("behind the guide's HAProxy and firewall", () => {
+describe("behind the guide's HAProxy", () => {
   const forms = { session: ['--session'], pool: ['--pooler'], reads: ['--pooler', '--read-only'] };
   const urls = { session: '', pool: '', reads: '' };
   const ways = ['session', 'pool', 'reads'] as const;
@@ -102,7 +104,6 @@ describe("behind the guide's HAProxy and firewall", () => {
   }
 
   beforeAll(async () => {
-    await closePorts(rig.hosts.slice(0, 3));
     await startBalancer(rig);
     for (const way of ways) {
       const url = await operator.must('url', '--role', 'shop', '--database', 'postgres', ...forms[way]);

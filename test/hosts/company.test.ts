@@ -18,7 +18,7 @@ import { showLogsOfFailed } from '../support/failed-logs.js';
 import { ensureCompanionImage, ensureImage } from '../support/image.js';
 import { addressFormat, run } from '../support/shell.js';
 import { askAsApplication, installPools, PooledApplication } from './applications/pooled.js';
-import { closePorts } from './guide.js';
+import { installFirewall } from './firewall.js';
 import { commandDeadline, containersOn, Operator } from './operator.js';
 import { openRig, type Rig, type TestHost } from './rig.js';
 import { operatorAddress } from './rig/network.js';
@@ -48,7 +48,6 @@ const ask = async (text: string, at = url) => askAsApplication(rig, at, text);
 const primary = async () => rig.host(Number(await ask('select node_id from pgraft_get_cluster_status()')));
 const imagesOn = async (host: TestHost) =>
   (await host.docker('images', '--format', '{{.Repository}}:{{.Tag}}')).split('\n');
-const admit = async () => closePorts(rig.hosts.filter((host) => host !== bastion));
 
 function change(more: Readonly<Record<string, unknown>>): void {
   settings = { ...settings, ...more };
@@ -86,7 +85,7 @@ beforeAll(async () => {
   [members, bastion] = [rig.hosts.slice(0, 3), rig.host(5)];
   rig.configureSsh(`Host * !${bastion.address}`, `ProxyJump deploy@${bastion.address}`);
   rig.setNames({ ...Object.fromEntries(members.map((host) => [nameOf(host.id), host])), [clusterName]: rig.host(2) });
-  await admit();
+  for (const host of rig.hosts.slice(0, 4)) await installFirewall(host);
   await rig.host(1).load(ensureImage(), ensureCompanionImage('pooler'), ensureCompanionImage('exporter'));
   const mock = [
     process.execPath,
@@ -108,7 +107,7 @@ beforeAll(async () => {
     hosts: Object.fromEntries(members.map((host) => [host.id, machine(host, host.id)])),
     tls: { certificate, key, names: [clusterName] },
     backup: { ...store, s3: { ...(store['s3'] as object), metadataService: `${operatorAddress}:${metadataPort}` } },
-    ...{ pooler: true, exporter: true, bindAddress: 'machine', subnet },
+    ...{ pooler: true, exporter: true, bindAddress: 'machine', subnet, firewall: [operatorAddress] },
   };
   operator = await Operator.open(rig, settings, { env: { DOCKER_HOST: `unix://${join(rig.directory, 'no-engine')}` } });
 });
@@ -180,7 +179,7 @@ it('every target of Prometheus answers', async () => {
   }
 });
 
-it("from outside the guide's firewall no port of ours answers", async () => {
+it('from outside the named networks no port of ours answers, and start repairs rules that are gone', async () => {
   const host = rig.host(2);
   const listening = await host.run(['ss', '--no-header', '--listening', '--tcp', '--numeric']);
   const ports = [...new Set(listening.match(new RegExp(`(?<=${host.address}:)\\d+`, 'g')))].sort();
@@ -198,9 +197,10 @@ it("from outside the guide's firewall no port of ours answers", async () => {
     return (await Promise.all(tried)).flat();
   };
   expect(await answering()).toEqual([]);
-  await host.run(['nft', 'delete', 'table', 'inet', 'pgraft']);
+  await host.run(['/usr/local/sbin/pgraft-ports', 'remove', operator.prefix]);
   expect(await answering()).toEqual(expect.arrayContaining(ours.slice(0, ports.length)));
-  await admit();
+  await operator.must('start');
+  expect(await answering()).toEqual([]);
 });
 
 it.each([
@@ -293,7 +293,6 @@ it('maintain --all --reboot boots one machine after the other, and moves the pri
   const reboots = members.map(async (host) => {
     await host.rebootWhenAsked(commandDeadline);
     appendFileSync(log, `booted ${host.id}\n`);
-    await closePorts(rig.hosts.slice(0, 4), {}, [host]);
   });
   const patch = ['sh', '-c', 'echo "patched $MAINTAIN_ID as $(ssh $MAINTAIN_MACHINE id -un)" >>"$0"', log];
   await unnoticed(async () =>

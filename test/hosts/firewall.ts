@@ -3,6 +3,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { firewallFiles } from '../../scripts/access/firewall.js';
 import { eventually } from '../support/eventually.js';
+import { run } from '../support/shell.js';
 import type { TestHost } from './rig.js';
 
 /**
@@ -27,4 +28,23 @@ export async function installFirewall(host: TestHost, { isWatched = true } = {})
   if (!isWatched) return;
   const show = async () => host.run(['/usr/local/sbin/pgraft-ports', 'show', 'any']);
   await eventually(`the watcher of host ${host.id}`, show, (text) => text.includes('watched=yes'), 60_000);
+}
+
+/** The clusters that have rules in force or stored on one of these hosts, once for each host. */
+export async function closedFor(hosts: readonly TestHost[]): Promise<string[]> {
+  const list = 'nft list tables; ls /usr/local/etc/pgraft-ports 2>/dev/null; true';
+  const found = hosts.map(async (host) => {
+    const names = (await host.run(['sh', '-c', list])).match(/(?<=^table inet pgraft-).+|^.+(?=\.nft$)/gm);
+    return [...new Set(names)].sort();
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/** Those of `ports` at which `to` accepts a connection from `from`. */
+export async function answeringPorts(from: TestHost, to: TestHost, ports: readonly number[]): Promise<number[]> {
+  const tried = ports.map(async (port) => {
+    const [program, ...args] = from.inNetwork(['timeout', '3', 'bash', '-c', `exec 3<>/dev/tcp/${to.address}/${port}`]);
+    return (await run(program, args)).status === 0 ? [port] : [];
+  });
+  return (await Promise.all(tried)).flat();
 }

@@ -1,11 +1,11 @@
-/** The heartbeat on three test hosts behind the guide's firewall. test/cluster/heartbeat has its thresholds. */
+/** The heartbeat on three test hosts behind the firewall. test/cluster/heartbeat has its thresholds. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { eventually, wide } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { ensureImage } from '../support/image.js';
-import { closePorts } from './guide.js';
+import { installFirewall } from './firewall.js';
 import { commandDeadline, hostsSetting, Operator } from './operator.js';
 import { openRig, type Rig } from './rig.js';
 import { operatorAddress } from './rig/network.js';
@@ -33,7 +33,7 @@ const awaitCall = async (accepts: (from: string) => boolean) =>
 beforeAll(async () => {
   rig = await openRig(3);
   await rig.host(1).load(ensureImage());
-  await closePorts(rig.hosts);
+  for (const host of rig.hosts) await installFirewall(host);
   writeFileSync(join(rig.directory, 'receiver.cjs'), receiver);
   const start = ['sh', '-c', 'exec setsid -f "$0" receiver.cjs </dev/null >calls 2>&1', process.execPath];
   await rig.network.operator.run(start, ['pid'], { cwd: rig.directory });
@@ -48,7 +48,7 @@ afterAll(async () => {
 
 it("is called by the primary of a first deploy, and by the next one after that machine's death", async () => {
   const heartbeat = `${operator.prefix.toUpperCase().replaceAll('-', '_')}_HEARTBEAT_URL`;
-  operator.configure({ hosts: hostsSetting(rig.hosts), heartbeat });
+  operator.configure({ hosts: hostsSetting(rig.hosts), firewall: [operatorAddress], heartbeat });
   const env = { [heartbeat]: `http://${operatorAddress}:8080/ping` };
   const { status, output } = await operator.run(['node', 'scripts/run.mjs', 'start'], { env });
   expect(status, output).toBe(0);

@@ -8,23 +8,25 @@ import { showLogsOfFailed } from '../support/failed-logs.js';
 import { stackTrace } from '../support/shell.js';
 import { Application, psql, withParameters } from './application.js';
 import { issueCertificates } from './certificates.js';
-import { closePorts } from './guide.js';
+import { answeringPorts, closedFor, installFirewall } from './firewall.js';
 import { containersOn, objectsOn, Operator } from './operator.js';
 import { openRig, type Rig, type TestHost } from './rig.js';
+import { operatorAddress } from './rig/network.js';
 
 let rig: Rig;
 let hosts: readonly TestHost[];
 let operator: Operator;
 let application: Application | undefined;
 
+const closed = { firewall: [operatorAddress] };
 const words = (some: readonly TestHost[]) => some.map(({ ssh }) => ssh).join(' ');
 const ask = async (url: string, text: string) => psql((command) => rig.asOperator(command), url, text);
 
 beforeAll(async () => {
   rig = await openRig(3, { disk: { megabytes: 8_192, holds: 'volumes' } });
   hosts = rig.hosts;
-  await closePorts(hosts);
-  operator = await Operator.open(rig, {}, { env: { PGRAFT_HOSTS: words(hosts) } });
+  for (const host of hosts) await installFirewall(host);
+  operator = await Operator.open(rig, closed, { env: { PGRAFT_HOSTS: words(hosts) } });
 });
 showLogsOfFailed(() => operator);
 afterAll(async () => {
@@ -42,6 +44,7 @@ describe('a deploy makes nothing, and names, at the full depth within 30 s,', ()
     expect(output).not.toMatch(stackTrace);
     if (depth === 'full') expect(milliseconds, output).toBeLessThan(30_000);
     expect(await objectsOn(rig.hosts)).toEqual([]);
+    expect(await closedFor(rig.hosts)).toEqual([]);
     for (const host of rig.hosts) expect(await host.docker('images', '--quiet')).toBe('');
     return output;
   }
@@ -75,13 +78,8 @@ describe('a deploy makes nothing, and names, at the full depth within 30 s,', ()
   it('a full disk', async () => {
     const full = await rig.addHost({ disk: { megabytes: 64, holds: 'engine' } });
     await full.run(['sh', '-c', 'cat /dev/zero >/var/lib/docker/filler; test -s /var/lib/docker/filler']);
-    const three = [rig.host(1), rig.host(2), full];
-    await closePorts(three);
-    try {
-      expect(await refusal(three)).toMatch(naming(full.address, '(disk|free|space)'));
-    } finally {
-      await closePorts(hosts);
-    }
+    await installFirewall(full);
+    expect(await refusal([rig.host(1), rig.host(2), full])).toMatch(naming(full.address, '(disk|free|space)'));
   });
 
   it('an address that is given twice', async () => {
@@ -90,16 +88,16 @@ describe('a deploy makes nothing, and names, at the full depth within 30 s,', ()
   });
 
   it('settings that do not mention backup', async () => {
-    operator.configure({ backup: undefined });
+    operator.configure({ ...closed, backup: undefined });
     try {
       expect(await refusal()).toMatch(naming('do not mention backup', 'PGRAFT_BACKUP=false'));
     } finally {
-      operator.configure({});
+      operator.configure(closed);
     }
   });
 });
 
-describe('three empty hosts behind the firewall of the guide', () => {
+describe('three empty hosts with the firewall', () => {
   let url: string;
 
   /** One by one, since libpq gives up at the first such refusal. */
@@ -126,6 +124,13 @@ describe('three empty hosts behind the firewall of the guide', () => {
     expect(url).toContain('sslmode=verify-full');
     expect(await ask(url, 'select ssl from pg_stat_ssl where pid = pg_backend_pid()')).toMatchObject({ output: 't\n' });
     await expectRefusalAtEach({ sslmode: 'disable' }, 'no encryption');
+  });
+
+  it('answer each other, and no host outside the named networks', async () => {
+    const [ports, outsider] = [[5432, 7001, 8008], rig.hosts[3] ?? (await rig.addHost())];
+    const from = async (one: TestHost) => Promise.all(hosts.map(async (host) => answeringPorts(one, host, ports)));
+    expect(await from(rig.host(1))).toEqual([ports, ports, ports]);
+    expect(await from(outsider)).toEqual([[], [], []]);
   });
 
   it('are refused by a client that trusts another CA', async () => {
@@ -169,12 +174,14 @@ describe('three empty hosts behind the firewall of the guide', () => {
     const refused = await operator.npm('destroy', '--yes');
     expect(refused.output).toContain('protectData is on, as it is by default with hosts');
     expect(refused.status).toBe(1);
+    expect(await closedFor(hosts)).toEqual(hosts.map(() => operator.prefix));
     // the other way, a deploy, is that of upgrade.test.ts
     const [, byHand = 'false'] = /by hand: (.*)/.exec(refused.output) ?? [];
     expect(await operator.run(['bash', '-ec', byHand])).toMatchObject({ status: 0 });
-    operator.configure({ protectData: false });
+    operator.configure({ ...closed, protectData: false });
     await operator.must('destroy', '--yes');
     expect(await objectsOn(hosts)).toEqual([]);
+    expect(await closedFor(hosts)).toEqual([]);
     // that of Terraform's provider stays for half a minute
     const logins = async () => (await rig.run(['ss', '-Htn', 'state', 'established', 'dport', '22'])).output;
     await eventually('every ssh to end', logins, (open) => open === '', 60_000);

@@ -7,13 +7,15 @@ import { ensureImage } from '../support/image.js';
 import { blockIn } from '../support/page-blocks.js';
 import { storeKeys } from '../support/s3-store.js';
 import { eventuallyAsk, psql, withParameters } from './application.js';
-import { closePorts } from './guide.js';
+import { installFirewall } from './firewall.js';
 import { commandDeadline, hostsSetting, objectsOn, Operator } from './operator.js';
 import { openRig, type Rig, type TestHost } from './rig.js';
+import { operatorAddress } from './rig/network.js';
 import { openStore } from './store.js';
 
 vi.setConfig({ testTimeout: commandDeadline, hookTimeout: commandDeadline });
 
+const firewall = [operatorAddress];
 const rows = 100_000;
 const count = 'select count(*) from orders';
 const order = 'insert into orders select max(id) + 1 from orders';
@@ -31,8 +33,8 @@ const passwordIn = (url: string) => /:([^:@]+)@/.exec(url)?.[1] ?? `none in ${ur
 /** Three empty hosts, and a checkout with their settings. */
 async function prepareMachines(): Promise<void> {
   hosts = [await rig.addHost(), await rig.addHost(), await rig.addHost()];
-  await closePorts(hosts);
-  operator = await Operator.open(rig, { backup, hosts: hostsSetting(hosts) });
+  for (const host of hosts) await installFirewall(host);
+  operator = await Operator.open(rig, { backup, firewall, hosts: hostsSetting(hosts) });
   operators.push(operator);
 }
 
@@ -113,7 +115,7 @@ it('is recovered on the last machine after two have died', async () => {
   await eventuallyAsk(outside, url, 'insert into orders values (0)');
   expect(await eventuallyAsk(outside, url, count)).toBe(String(rows + 3));
 
-  operator.configure({ backup, hosts: JSON.parse(marked) });
+  operator.configure({ backup, firewall, hosts: JSON.parse(marked) });
   await operator.deploy();
   expect(await operator.must('status')).toMatch(new RegExp(`${last.ssh}, .* must not fail[^]*Cluster is healthy`));
 });
@@ -123,8 +125,9 @@ it('comes back on a new machine after that one has died too, in the same checkou
   const { authority } = operator;
   await operator.must('backup');
   await last.powerOff();
+  // it lacks the firewall, which must not stop a recovery
   const { ssh } = await rig.addHost();
-  operator.configure({ backup, hosts: { 3: { ssh: last.ssh, state: 'lost' }, 4: ssh } });
+  operator.configure({ backup, firewall, hosts: { 3: { ssh: last.ssh, state: 'lost' }, 4: ssh } });
   await operator.type(blockIn('guide/disaster-recovery.md', 'Standalone'));
   expect(await eventuallyAsk(outside, await operator.must('url'), count)).toBe(String(rows + 3));
   expect(operator.authority).toBe(authority);

@@ -11,9 +11,10 @@ import { storeKeys } from '../support/s3-store.js';
 import { mustRun } from '../support/shell.js';
 import { Application, eventuallyAsk, psql, withParameters } from './application.js';
 import { issueCertificates } from './certificates.js';
-import { closePorts } from './guide.js';
+import { answeringPorts, closedFor, installFirewall } from './firewall.js';
 import { commandDeadline, containersOn, hostsSetting, objectsOn, Operator } from './operator.js';
 import { openRig, type Rig, type TestHost } from './rig.js';
+import { operatorAddress } from './rig/network.js';
 import { openStore } from './store.js';
 
 vi.setConfig({ testTimeout: commandDeadline, hookTimeout: commandDeadline });
@@ -66,11 +67,11 @@ async function expectPoolersAtPrimary(hosts: readonly TestHost[]): Promise<void>
 beforeAll(async () => {
   rig = await openRig(4);
   members = rig.hosts.slice(0, 3);
-  await closePorts(rig.hosts, { 5432: ports.postgresPort, 7001: ports.raftPort, 8008: ports.healthPort });
+  for (const host of rig.hosts) await installFirewall(host);
   // in place of a build there, which needs the internet
   await rig.host(1).load(ensureImage(), ensureCompanionImage('pooler'), ensureCompanionImage('exporter'));
   const services = { backup: await openStore(rig), pooler: true, exporter: { port: exporterPort } };
-  settings = { ...ports, ...services, hosts: hostsSetting(members) };
+  settings = { ...ports, ...services, hosts: hostsSetting(members), firewall: [operatorAddress] };
   const withoutDocker = { env: { ...storeKeys, DOCKER_HOST: `unix://${join(rig.directory, 'no-engine')}` } };
   operator = await Operator.open(rig, settings, withoutDocker);
   colleague = await Operator.open(rig, settings, withoutDocker);
@@ -139,7 +140,11 @@ describe('on three machines, from a computer without Docker', () => {
     expect(made.status, made.output).toBe(0);
     const restored = await onCopy('psql', '--', '-At', '-d', 'app', '-c', 'select count(*) > 0 from writes');
     expect(restored).toMatchObject({ status: 0, stdout: 't\n' });
+    const ofCopy = Object.values(ports).map((port) => port + 100);
+    expect(await answeringPorts(rig.host(1), rig.host(2), ofCopy)).toEqual(ofCopy);
+    expect(await answeringPorts(rig.host(4), rig.host(2), ofCopy)).toEqual([]);
     expect(await onCopy('destroy', '--yes')).toMatchObject({ status: 0 });
+    expect(await closedFor(members)).toEqual(members.map(() => operator.prefix));
     expect(await containersOn(members)).toEqual(before);
   });
 
@@ -280,6 +285,7 @@ describe('when the first machine dies with the primary', () => {
     );
     expect(status).toBe(1);
     await expectEmpty(to);
+    expect(await closedFor([to])).toEqual([]);
   });
 
   it('one plain deploy replaces it by a fourth, and touches no other server', async () => {
@@ -335,6 +341,8 @@ describe('in the end', () => {
     await operator.deploy();
     members = members.filter((host) => host !== leaving);
     await expectEmpty(leaving);
+    expect(await closedFor([leaving])).toEqual([]);
+    expect(await answeringPorts(leaving, rig.host(2), Object.values(ports))).toEqual([]);
     await expectHealthy();
   });
 
@@ -355,5 +363,6 @@ describe('in the end', () => {
     await application.load.end();
     await colleague.must('destroy', '--yes');
     expect(await objectsOn(members)).toEqual([]);
+    expect(await closedFor(members)).toEqual([]);
   });
 });

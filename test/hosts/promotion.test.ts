@@ -5,9 +5,10 @@ import { ensureImage } from '../support/image.js';
 import { blockIn } from '../support/page-blocks.js';
 import { storeKeys } from '../support/s3-store.js';
 import { eventuallyAsk, psql } from './application.js';
-import { closePorts } from './guide.js';
+import { installFirewall } from './firewall.js';
 import { commandDeadline, hostsSetting, Operator } from './operator.js';
 import { openRig, type Rig } from './rig.js';
+import { operatorAddress } from './rig/network.js';
 import { openStore } from './store.js';
 
 vi.setConfig({ testTimeout: 2 * commandDeadline, hookTimeout: commandDeadline });
@@ -29,8 +30,13 @@ beforeAll(async () => {
   // the operator of the new cluster is elsewhere, and has to reach its engine and its ports
   old = await Operator.open(rig, { backup, bindAddress: rig.host(1).address }, { at: rig.host(1), env: storeKeys });
   const hosts = [await rig.addHost(), await rig.addHost(), await rig.addHost()];
-  await closePorts(hosts);
-  const settings = { backup, hosts: hostsSetting(hosts), standbyOf: { cluster: old.prefix } };
+  for (const host of hosts) await installFirewall(host);
+  const settings = {
+    backup,
+    hosts: hostsSetting(hosts),
+    firewall: [operatorAddress],
+    standbyOf: { cluster: old.prefix },
+  };
   const env = { ...storeKeys, DOCKER_HOST: rig.host(1).socket };
   next = await Operator.open(rig, { ...settings, prefix: `${old.prefix}-b` }, { env });
   await old.must('start');
