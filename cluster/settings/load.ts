@@ -39,9 +39,11 @@ export function loadSettings(
   return deployed === undefined ? settings : { ...settings, dockerProvider: deployed };
 }
 
-/** The prefix of the default cluster, ignoring the environment. */
+/** The prefix of the default cluster, ignoring the environment. Other settings may be valid only together with that. */
 export function usualPrefix(root: string): string {
-  return settingsOf(root, {}).prefix;
+  const { prefix } = readContext(join(root, 'cdktf.json'));
+  const { PGRAFT_PREFIX = '' } = readEnvFile(root);
+  return parseSettings({ context: prefix === undefined ? {} : { prefix }, envFile: { PGRAFT_PREFIX } }).prefix;
 }
 
 function settingsOf(root: string, environment: Readonly<Record<string, string | undefined>>): ClusterSettings {
