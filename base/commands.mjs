@@ -5,6 +5,7 @@ import { SetupError } from './setup-error.mjs';
 
 const deploying = {
   init: 'write the files of a new app that declares a cluster',
+  provision: 'prepare the machines of hosts: Docker, the firewall and a disk for the data',
   plan: 'show what a deploy would do to the cluster, and change nothing',
   deploy: 'review your change, and then create or change the cluster',
   start: 'start stopped servers and repair the cluster; a standalone cluster is also deployed',

@@ -24,6 +24,7 @@ const subcommands: Readonly<Record<keyof typeof commands | 'demote', () => Promi
   logs: async () => import('./commands/logs.js'),
   targets: async () => import('./commands/targets.js'),
   init: async () => import('./commands/init.js'),
+  provision: async () => import('./commands/provision.js'),
   plan: async () => import('./commands/plan.js'),
   deploy: async () => import('./commands/deploy.js'),
   switchover: async () => import('./commands/switchover.js'),
@@ -46,8 +47,8 @@ const subcommands: Readonly<Record<keyof typeof commands | 'demote', () => Promi
   demote: async () => import('./commands/demote.js'),
 };
 
-/** These are about a whole stack of the user's app. */
-const findingNoCluster = ['plan', 'deploy', 'adopt'];
+/** These are about a whole stack of the user's app, or choose their cluster by its stack. */
+const findingNoCluster = ['plan', 'deploy', 'adopt', 'provision'];
 const onlyStandalone = ['destroy', '--destroy', '--init'];
 
 /** In the directory of an app, a command acts on that app's cluster, unless PGRAFT_PREFIX names another one. */

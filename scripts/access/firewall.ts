@@ -55,6 +55,13 @@ export async function readFirewall(engine: Engine, prefix: string): Promise<Fire
   if (has('absent'))
     return { kind: 'absent', hasFormerTable: has('listed') ? hasFormerTable : undefined, lacksDockerRules: undefined };
   if (!has('status=0')) return { kind: 'unknown', problem: failure(engine, 'read', printed) };
+  return shownState(printed);
+}
+
+/** @param printed by `pgraft-ports show` */
+export function shownState(printed: string): Extract<FirewallState, { kind: 'installed' }> {
+  const has = (line: string) => hasLine(printed, line);
+  const hasFormerTable = listsFormerTable(printed);
   const stored = [...printed.matchAll(/^stored=(.*)$/gm)].map(([, line]) => line).join('\n');
   const admission = admissionIn(stored);
   return {

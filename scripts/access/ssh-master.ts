@@ -37,9 +37,7 @@ const cleaningUp = `trap : TERM; directory=$1 link=$2; shift 2; ssh "$@"
 /** @throws Error with what ssh has printed */
 export async function holdMaster(machine: Pick<Machine, 'id' | 'ssh'>): Promise<Master> {
   const setup = loginSetupFor(machine);
-  // another project or configuration may lead the same target to another machine
-  const key = JSON.stringify([process.getuid?.(), projectDirectory, machine.ssh, setup.configuration]);
-  const link = join(socketsParent(), `pgraft.${createHash('sha256').update(key).digest('hex').slice(0, 16)}`);
+  const link = linkOf(machine, setup);
   for (let attempt = 1; ; attempt += 1) {
     const shared = await joinAt(link, setup);
     if (shared !== undefined) return shared;
@@ -56,6 +54,18 @@ export async function holdMaster(machine: Pick<Machine, 'id' | 'ssh'>): Promise<
       await sleep(attempt * (100 + Math.random() * 300), undefined, { ref: false });
     }
   }
+}
+
+/** The next holdMaster() of any process logs in again. Those that hold the present connection keep it. */
+export function unpublishMaster(machine: Pick<Machine, 'id' | 'ssh'>): void {
+  const link = linkOf(machine, loginSetupFor(machine));
+  if (targetOf(link) !== undefined) rmSync(link, { force: true });
+}
+
+function linkOf({ ssh }: Pick<Machine, 'ssh'>, { configuration }: LoginSetup): string {
+  // another project or configuration may lead the same target to another machine
+  const key = JSON.stringify([process.getuid?.(), projectDirectory, ssh, configuration]);
+  return join(socketsParent(), `pgraft.${createHash('sha256').update(key).digest('hex').slice(0, 16)}`);
 }
 
 export function controlSocketOf(directory: string): string {

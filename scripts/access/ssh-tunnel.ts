@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { machineName, type Machine } from '../../cluster/hosts.js';
 import { collectErrors } from '../lib/child-errors.js';
 import { within } from '../lib/clock.js';
@@ -9,7 +10,7 @@ import { messageOf } from '../lib/errors.js';
 import { $, outcomeOf, type Outcome } from '../lib/shell.js';
 import { UnreachableError } from './docker-errors.js';
 import { sshProblem } from './ssh-command.js';
-import { controlSocketOf, holdMaster, type Master as Held } from './ssh-master.js';
+import { controlSocketOf, holdMaster, unpublishMaster, type Master as Held } from './ssh-master.js';
 
 /** Where the engine listens on the machine. */
 export const dockerSocket = '/var/run/docker.sock';
@@ -48,10 +49,11 @@ export class Tunnel {
   }
 
   /** Runs a script of the POSIX shell on the machine, whatever the user's login shell is. @throws UnreachableError */
-  async shell(script: string, deadline: number): Promise<Outcome> {
+  async shell(script: string, deadline: number, onLine?: (line: string) => void): Promise<Outcome> {
     const args = [...clientOptions(await this.#opened()), '-T', '--', 'machine', 'sh'];
     const running = $({ timeout: deadline, input: Buffer.from(script) })`ssh ${args}`;
     running.stdin.on('error', () => undefined);
+    if (onLine !== undefined) createInterface({ input: running.stdout }).on('line', onLine);
     return outcomeOf(await running, 'ssh', deadline);
   }
 
@@ -59,6 +61,12 @@ export class Tunnel {
   close(): void {
     this.#master?.release();
     this.#master = undefined;
+  }
+
+  /** The next call logs in again, which gives the SSH user the groups that it has joined since. */
+  logOut(): void {
+    unpublishMaster(this.machine);
+    this.close();
   }
 
   async #opened(): Promise<Master> {

@@ -8,6 +8,7 @@ import { SettingsError } from '../../cluster/settings/checks.js';
 import { projectEnvironment } from '../../cluster/settings/load.js';
 import { defaultOf, variableOf, type ClusterSettings, type Key } from '../../cluster/settings/schema.js';
 import { openDocker } from '../access/docker.js';
+import { cut } from '../lib/command-line.js';
 import { orUndefined, UserError } from '../lib/errors.js';
 import { seemsInOwnStack, seemsStandalone, stackDeploy } from '../lib/own-stack.js';
 import { projectDirectory } from '../lib/paths.js';
@@ -61,11 +62,12 @@ export function expectOwnCluster(app: string): void {
 /**
  * Sets those variables of this process that the user would otherwise have to set, and has not.
  *
+ * @param stack the value of --stack
  * @throws UserError when no cluster is named, and the app fails, has none, or has several of which none is chosen
  */
-export async function findCluster(): Promise<void> {
-  if (!mayRunApp() || (await isSettled())) return;
-  const clusters = await (declared = readableClusters());
+export async function findCluster(stack?: string): Promise<void> {
+  if (stack === undefined && (!mayRunApp() || (await isSettled()))) return;
+  const clusters = await (declared = stack === undefined ? readableClusters() : clustersOfStack(stack));
   const cluster = clusters.find(({ prefix }) => prefix === usualPrefix()) ?? (await chooseCluster(clusters));
   const before = projectEnvironment(projectDirectory);
   if (cluster === undefined) pointToCopy(clusters);
@@ -138,6 +140,15 @@ async function isInReach(prefix: string): Promise<boolean> {
     if (error instanceof UserError || error instanceof SettingsError) return false;
     throw error;
   }
+}
+
+async function clustersOfStack(stack: string): Promise<DeclaredCluster[]> {
+  const [all, named] = [await listClusters(), namedPrefix()];
+  const own = all.filter((one) => one.stack === stack && one.prefix === (named ?? one.prefix));
+  if (own.length > 0) return own;
+  const known = all.map((one) => `${one.prefix} in stack ${one.stack}`).join(', ') || 'none';
+  const wanted = named === undefined ? 'no cluster' : `no cluster ${named}`;
+  throw new UserError(`the app has ${wanted} in a stack ${JSON.stringify(cut(stack))}; its clusters are: ${known}`);
 }
 
 /** A broken app must not keep an operator from a cluster that is known by name. */

@@ -46,6 +46,8 @@ export const commandModes: Readonly<Record<Command, Rules>> = {
   logs: always,
   targets: always,
   init: always,
+  // it enters as `maintain` where it stops a server
+  provision: always,
   plan: always,
   deploy: always,
   switchover: withPrimary('to switch over from'),

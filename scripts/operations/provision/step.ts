@@ -1,4 +1,5 @@
 /** What the parts of `provision` decide for one machine. */
+import { singleQuoted } from '../../lib/single-quoted.js';
 
 export interface Step {
   /** What it does, as an order: "Install docker.io". The user reads it before the question. */
@@ -21,4 +22,17 @@ export interface Decision {
   readonly refusals?: readonly string[];
   /** What the user should know, without the machine's name. */
   readonly warnings?: readonly string[];
+}
+
+/** It has a file for each piece of work that was begun and not ended, and that the next run could not recognize otherwise. */
+export const pendingDirectory = '/var/lib/pgraft-provision';
+
+/** The script that records such work. */
+export function beginWork(name: string, detail = ''): string {
+  const file = `${pendingDirectory}/${name}`;
+  return `mkdir -p ${pendingDirectory}; echo ${singleQuoted(detail)} >${file}.new; sync ${file}.new; mv ${file}.new ${file}; sync ${pendingDirectory}`;
+}
+
+export function endWork(name: string): string {
+  return `sync --file-system /etc; rm -f ${pendingDirectory}/${name}`;
 }

@@ -34,6 +34,7 @@ const rows: Record<Name, Row> = {
   },
   logs: both([0, /database system is/]),
   targets: both([0, /"job": "pgraft"/], '--container'),
+  provision: both([1, /has no hosts/]),
   plan: both([0, /Safe|No changes|nothing/i]),
   deploy: both([0, /Safe|No changes|nothing/i]),
   switchover: both('refuses'),
