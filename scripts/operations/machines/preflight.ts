@@ -44,7 +44,10 @@ export async function checkMachines(cluster: HookCluster, docker: Docker, reach 
   // a wrong address would only be named again, as a blocked port
   const sound = active.filter((one) => faultsOf(one).length === 0);
   const ends = sound.map((one) => ({ ...one, isNew: isNew(prefix, one) }));
-  const [leftovers, ports] = await Promise.all([findLeftovers(prefix, active), findBlockedPorts(cluster, ends, reach)]);
+  const [leftovers, ports] = await Promise.all([
+    findLeftovers(prefix, active),
+    findBlockedPorts(cluster, ends, reach, { admitsLater: true }),
+  ]);
   const exists = examined.some((one) => !isNew(prefix, one));
   const waiting = await whyDisksMissing(
     docker,

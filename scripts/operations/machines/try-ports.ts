@@ -44,7 +44,7 @@ export function endsOf({ nodes }: HookCluster, { containers, volumes }: ClusterO
 
 /** Call before a volume is made on a new machine. It leaves nothing behind. */
 export async function tryPorts(
-  cluster: Pick<HookCluster, 'nodes' | 'server'>,
+  cluster: Pick<HookCluster, 'prefix' | 'nodes' | 'server'>,
   ends: readonly End[],
   reach = reachFrom,
 ): Promise<Findings> {

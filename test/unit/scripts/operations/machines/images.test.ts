@@ -141,10 +141,14 @@ describe('the trial of the ports', () => {
     const engine = new Engine('machine 1', { ...transport, shell }, machine);
     const free = async () => Promise.all(ports.map(async (port) => isFree(port, machine.address)));
     let during: boolean[] = [];
-    const findings = await tryPorts({ nodes, server }, [{ engine, machine, isNew: true }], async () => {
-      during = await free();
-      return { kind: 'open' };
-    });
+    const findings = await tryPorts(
+      { prefix: 'pgunit', nodes, server },
+      [{ engine, machine, isNew: true }],
+      async () => {
+        during = await free();
+        return { kind: 'open' };
+      },
+    );
     expect([findings.refusals, during, await free()]).toEqual([[], [false, false, false], [true, true, true]]);
   });
 });

@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
+import { admissionOf } from '../../../../../cluster/firewall.js';
 import type { Machine } from '../../../../../cluster/hosts.js';
 import type { Reach } from '../../../../../scripts/access/ssh-command.js';
 import type { reachFrom } from '../../../../../scripts/access/ssh-reach.js';
@@ -7,6 +8,8 @@ import { findShortages } from '../../../../../scripts/preflight/capacity.js';
 import { findPortObstacles, type NamedObject } from '../../../../../scripts/preflight/guards.js';
 import { leftoversOf, type Known } from '../../../../../scripts/operations/machines/leftovers.js';
 import { checkMachines } from '../../../../../scripts/operations/machines/preflight.js';
+import { findBlockedPorts } from '../../../../../scripts/operations/machines/reachability.js';
+import { firewallQuestion, formerTable, shownFirewall } from '../../fake-firewall.js';
 import { clusterOn, dockerOver, listenerLine, prefix, threeMachines, type Answer } from '../../fake-machines.js';
 
 const cluster = clusterOn(threeMachines);
@@ -142,6 +145,64 @@ describe('the check of the machines', () => {
     await refusals({ 1: withServer('primary'), 2: withServer('replica1') }, reach);
     expect(reach.tried.filter((one) => !one.startsWith('3 ') && !one.includes('192.0.2.3'))).toEqual([]);
     expect(reach.tried).toHaveLength(4 * 3 + 1);
+  });
+});
+
+describe('a new machine that does not reach a member', () => {
+  const named = clusterOn(threeMachines, { firewall: ['10.0.1.0/24'] });
+  const rulesOf = (count: number, firewall = ['10.0.1.0/24']) =>
+    admissionOf(clusterOn(threeMachines.slice(0, count), { firewall }));
+  const silent = { kind: 'silent' } as const;
+  const dropped = reaching({ '3 192.0.2.1:5432': silent, '3 192.0.2.1:7001': silent });
+  const withRules = (shown: string, more = {}) =>
+    dockerWith({ 1: { ...withServer('primary'), [firewallQuestion]: shown, ...more }, 2: withServer('replica1') });
+  const only = (text: RegExp): unknown[] => [expect.stringMatching(text)];
+
+  it.each([
+    ['does', shownFirewall(rulesOf(2))],
+    ['may', 'status=1\n'],
+  ])("is not checked while the cluster's own firewall %s not admit it", async (verb, shown) => {
+    expect(await checkMachines(named, withRules(shown), dropped)).toEqual({
+      refusals: [],
+      unanswered: [],
+      unchecked: only(RegExp(`^Whether machine 3 .* 5432 .* 7001 .* own firewall ${verb} not admit it yet`)),
+    });
+  });
+
+  it('is refused for a port that those rules admit, or that is rejected', async () => {
+    const asClient = withRules(shownFirewall(rulesOf(2, ['192.0.2.0/24'])));
+    expect(await checkMachines(named, asClient, dropped)).toMatchObject({
+      refusals: only(/port 5432 \(PostgreSQL\): nothing answers; let TCP/),
+      unchecked: only(/port 7001 \(Raft\): the cluster's own/),
+    });
+    const rejected = reaching({ '3 192.0.2.1:7001': { kind: 'rejected', cause: 'No route to host' } });
+    expect(await checkMachines(named, withRules(shownFirewall(rulesOf(2))), rejected)).toMatchObject({
+      refusals: only(/No route to host; let TCP/),
+      unchecked: [],
+    });
+  });
+
+  it('is refused at the last try, after which nothing admits it', async () => {
+    const { engines } = withRules(shownFirewall(rulesOf(2)));
+    const ends = engines.flatMap((engine) => {
+      const { machine } = engine;
+      return machine === undefined ? [] : { engine, machine, isNew: machine.id === 3 };
+    });
+    expect((await findBlockedPorts(named, ends, dropped)).refusals).toEqual(only(/own firewall does not admit/));
+  });
+
+  it.each([
+    ['our program', named, shownFirewall(rulesOf(3), [formerTable]), {}],
+    ['a root login', cluster, `absent\n${formerTable}\nlisted\n`, {}],
+    ['its file', cluster, 'absent\n', { '/etc/pgraft.nft': '/etc/pgraft.nft\n' }],
+  ])("is told how to get past the table of 0.4.0's guide, which %s shows", async (_, declared, shown, more) => {
+    expect((await checkMachines(declared, withRules(shown, more), dropped)).refusals).toEqual(
+      only(/machine 1 \S+ still has the table inet pgraft .* provision, or add 192.0.2.3 to \/etc\/pgraft.nft/),
+    );
+  });
+
+  it('is not told of that table where there is none', async () => {
+    expect((await checkMachines(cluster, withRules('absent\n'), dropped)).refusals).toEqual(only(/; let TCP from/));
   });
 });
 
