@@ -10,6 +10,7 @@ import { backupChange, parseBackupSettings, type BackupChange } from './backups.
 import { causesOf, postgresCauses, type Cause } from './causes.js';
 import { declarationOf } from './declaration.js';
 import { editsIn, type Edits } from './edits.js';
+import { firewallChange, type FirewallChange } from './firewall.js';
 import { hooksOf, type PlannedHooks } from './hooks.js';
 import { leftoverIn, type Leftover } from './leftover-restore.js';
 import { markerIn } from './marker.js';
@@ -76,6 +77,7 @@ export interface ClusterChanges {
   /** Undefined where nothing changes for Prometheus. */
   readonly exporter: string | undefined;
   readonly tls: TlsChanges;
+  readonly firewall: FirewallChange;
   /** Of pgraft-cluster, in the state and in the code; undefined where that side lacks the hook Version. */
   readonly version: { readonly before: string | undefined; readonly after: string | undefined };
   readonly placement: {
@@ -162,6 +164,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     poolers,
     exporter,
     tls,
+    firewall: firewallChange(plan),
     version,
     placement: placementOf(plan, nodes),
     unfinished: explained ? [] : createHooks(plan),

@@ -12,6 +12,7 @@ import { orUndefined } from '../lib/errors.js';
 import { isObject } from '../../cluster/configuration-file.js';
 import { unset, type Cause } from './causes.js';
 import type { ClusterChanges } from './changes.js';
+import { firewallIn } from './firewall.js';
 import { shownValue } from './redact.js';
 import { deployedVoters } from './report-replicas.js';
 import { companionSettings } from './sidecars.js';
@@ -45,7 +46,11 @@ const readers = {
   },
   catalog: ({ declared }) => catalogSettings(textOf(declared, decodeCatalog)),
   protect: (triggers) => ({ protectData: triggers['protected'] === 'yes' }),
-  version: ({ preferredPrimary, imageRepository }) => ({ preferredPrimary, imageRepository }),
+  version: ({ preferredPrimary, imageRepository, firewall }) => ({
+    preferredPrimary,
+    imageRepository,
+    firewall: firewallIn(firewall),
+  }),
 } satisfies Partial<Record<HookName, (triggers: Values) => Values>>;
 
 /** @param cluster undefined if the plan does not tell */

@@ -75,7 +75,7 @@ export function errorMarkdown(cluster: string | undefined, message: string): str
 const titles = { none: 'No change', safe: 'Safe', careful: 'Careful', dangerous: 'Dangerous' } as const;
 
 function details(review: Review): string[] {
-  const { data, procedure, addresses, nodes, reloads, quorum, backups, poolers, exporter } = review;
+  const { data, procedure, addresses, nodes, reloads, quorum, backups, poolers, exporter, firewall } = review;
   const { atOnce, steps } = procedure;
   const touched =
     atOnce === 0
@@ -89,6 +89,7 @@ function details(review: Review): string[] {
       labelled('Writes', procedure.writes),
       labelled('Servers', touched),
       ...machinesLine(review),
+      ...(firewall === undefined ? [] : [labelled('Firewall', firewall)]),
       ...(backups === null ? [] : [labelled('Backups', backups)]),
       ...(poolers === null ? [] : [labelled('Poolers', poolers)]),
       ...(exporter === null ? [] : [labelled('Exporter', exporter)]),

@@ -9,6 +9,7 @@ import { changesVersion, type NodeChange } from './changes.js';
 import { blockersOf } from './blockers.js';
 import { dataOf, headline, type DataReview } from './summary.js';
 import { delayRemarks } from './delay.js';
+import { firewallSentence } from './firewall.js';
 import { list } from './format.js';
 import { machinesSentence, silenceSentences, silentMachines } from './machines.js';
 import { markerRemarks } from './marker.js';
@@ -66,6 +67,8 @@ export interface Review {
   readonly catalog?: readonly string[];
   /** Which machines may fail afterwards, and what then. @default - the cluster has no `hosts` */
   readonly machines?: string;
+  /** Whom the cluster's own rules admit afterwards. @default - there are none, or the deploy leaves them as they are */
+  readonly firewall?: string;
   /** Which zones may fail. @default - the machines have no zones */
   readonly zones?: ZonesReview;
   /** The servers that `quorum` does not count. @default - there are none afterwards */
@@ -88,6 +91,7 @@ export function review(input: ReviewInput): Review {
   const machines = stays && !isPassive ? machinesSentence(input, declaredVoters(changes, facts)) : undefined;
   const reportReplicas = stays && reportReplicasSentence(stays, facts);
   const zones = stays && !isPassive ? zonesReview(input, facts) : undefined;
+  const firewall = stays && changes.any ? firewallSentence(input) : undefined;
   const catalog = stays && input.catalog;
   const unlogged = stays && unloggedLoss(input, facts);
   return {
@@ -134,6 +138,7 @@ export function review(input: ReviewInput): Review {
     exporter: stays?.exporter ?? null,
     ...(catalog !== undefined && { catalog: catalog.changes }),
     ...(machines !== undefined && { machines }),
+    ...(firewall !== undefined && { firewall }),
     ...(zones !== undefined && { zones }),
     ...(reportReplicas !== undefined && { reportReplicas }),
     unknown: [...unknownOf(input), ...unloggedDoubts(unlogged)],

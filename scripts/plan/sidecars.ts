@@ -5,6 +5,7 @@ import { eachMachine, onMachine } from '../../cluster/hosts.js';
 import { isInRange } from '../../cluster/settings/subnet.js';
 import { variablesIn } from '../../cluster/settings/traces.js';
 import { possibleIds } from '../../cluster/topology.js';
+import { firewallChange, networksOf } from './firewall.js';
 import type { ResourceChange, TerraformPlan } from './terraform-plan.js';
 import { poolersWaitForServer } from '../migrations/pooler-order.js';
 
@@ -14,7 +15,12 @@ const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.
 /** Those that every machine has. */
 const sharedAddresses = ['127.0.0.1', '0.0.0.0'];
 
-const bypass = "Docker's ports bypass the input rules of a firewall.";
+/** The cluster's own rules take effect before Docker's. */
+function bypassIn(plan: Pick<TerraformPlan, 'resources'>): string {
+  return networksOf(firewallChange(plan).after) === undefined
+    ? "Docker's ports bypass the input rules of a firewall."
+    : "The cluster's firewall admits only its machines and the named networks there.";
+}
 
 /**
  * With `hosts`, the companions of one machine stand for all, under the addresses that they have without. A machine that
@@ -108,7 +114,7 @@ function privateRemark({ resources }: Pick<TerraformPlan, 'resources'>, name: st
   const change = resources.get(`docker_container.${name}`);
   const [from, to] = [exposedAddress(change?.before), exposedAddress(change?.after)];
   if (!/-\d$/.test(change?.address ?? '') || from !== undefined || to === undefined || isWide(to)) return '';
-  return ` It is published on each machine's address. ${bypass}`;
+  return ` It is published on each machine's address. ${bypassIn({ resources })}`;
 }
 
 function isWide(ip: string): boolean {
@@ -161,7 +167,9 @@ export function openedBy({ resources }: Pick<TerraformPlan, 'resources'>): strin
         : ofMachines.flatMap(opened).filter(isWide);
     if (addresses.length === 0 || hadAll) return [];
     const address = [...new Set(addresses)].join(', ');
-    return [`${subject} published on ${address}: any host that reaches the machine there can ${access}. ${bypass}`];
+    return [
+      `${subject} published on ${address}: any host that reaches the machine there can ${access}. ${bypassIn({ resources })}`,
+    ];
   });
 }
 

@@ -11,6 +11,7 @@ import { keyWarnings } from './backups.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
 import { delayWarnings } from './delay.js';
+import { firewallWarnings } from './firewall.js';
 import { machineWarnings, silentMachines } from './machines.js';
 import { markerWarnings } from './marker.js';
 import { networkWarnings } from './network.js';
@@ -51,6 +52,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       ...needsPrimary(lossWarnings(changes.nodes, facts)),
       ...addressWarnings(input),
       ...delayWarnings(input, facts),
+      ...firewallWarnings(input),
       ...(input.warnings ?? []),
       ...changes.opened,
       ...changes.tls.warnings,

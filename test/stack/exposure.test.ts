@@ -91,6 +91,12 @@ describe('bindAddress', () => {
     for (const words of [poolers, exporter]) expect(words).toContain("each machine's address. Docker's ports bypass");
   });
 
+  it("behind the cluster's own firewall is told with whom that admits", () => {
+    const { poolers, cares } = reviewed(loopback, { ...machine, firewall: ['10.0.1.0/24'] });
+    expect(poolers).toContain("each machine's address. The cluster's firewall admits only");
+    expect(cares).toContainEqual(expect.stringContaining("closes the cluster's ports to all but 10.0.1.0/24"));
+  });
+
   it('is no reason for care when the poolers are replaced on the private addresses', () => {
     expect(reviewed(machine, { ...machine, pooler: { connections: 30 } })).toMatchObject({
       level: 'safe',

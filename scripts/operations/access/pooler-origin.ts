@@ -8,7 +8,8 @@ import type { Engine } from '../../access/engine.js';
 import { activeEngines } from '../../access/engines.js';
 import type { PoolerOrigin } from './server-rules.js';
 
-const subnets = z.array(z.object({ Subnet: z.string(), Gateway: z.string().optional() }));
+/** What Docker prints as `.IPAM.Config` of a network. */
+export const subnets = z.array(z.object({ Subnet: z.string(), Gateway: z.string().optional() }));
 
 /** For a cluster with poolers. @throws UserError when an engine does not answer */
 export async function readPoolerOrigin(prefix: string, docker: Docker): Promise<PoolerOrigin> {

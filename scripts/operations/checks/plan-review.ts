@@ -48,6 +48,7 @@ import { costOfComparison, whyCompared } from '../../verify/comparison.js';
 import { loadOf } from '../../verify/load.js';
 import { withVerification } from '../../access/verification-record.js';
 import { checkCatalog } from './catalog-checks.js';
+import { checkFirewallClients } from './firewall-clients.js';
 import { hookVariablesAfter, Inquiry } from './inquiry.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
 import { expectSameEngine } from './same-engine.js';
@@ -275,15 +276,16 @@ async function gather(
       : { catalog: undefined, unchecked: uncheckedAccess(plan) };
   const { newer, unknown = [] } = withDocker ? await checkVersion(prefix, checked.inquiry.look, changes) : {};
   const connections = reviewConnections(plan);
+  const cutOff = await checkFirewallClients(found);
   const staying = withDocker && changes.declared.length > 0 ? checked.cluster : undefined;
   const images = staying === undefined ? [] : await reviewImages(staying, openDocker());
   return {
     ...found,
     catalog,
     newer,
-    warnings: [...found.warnings, ...connections.warnings],
+    warnings: [...cutOff.warnings, ...found.warnings, ...connections.warnings],
     remarks: [...found.remarks, ...connections.remarks, ...images],
-    unchecked: [...found.unchecked, ...unchecked, ...unknown],
+    unchecked: [...found.unchecked, ...unchecked, ...unknown, ...cutOff.unchecked],
   };
 }
 

@@ -4,6 +4,7 @@
  */
 import type { BackupSettings } from '../../../../cluster/settings/backup.js';
 import { definitionHash } from '../../../../cluster/container-definition.js';
+import type { Firewall } from '../../../../cluster/firewall.js';
 import { maximumNodes, nodeName } from '../../../../cluster/topology.js';
 import { postgresConfLines, reloadableLines, splitPostgresSettings } from '../../../../cluster/settings/postgres.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
@@ -29,6 +30,7 @@ export interface World {
   readonly protectData?: boolean;
   /** The triggers of placementTriggers(). */
   readonly placement?: Readonly<Record<string, string | undefined>>;
+  readonly firewall?: Firewall | undefined;
   readonly beginEmpty?: string;
   readonly logicalReplication?: boolean;
   readonly reportReplicas?: readonly number[];
@@ -258,9 +260,10 @@ function resourcesOf(world: World): Resources {
   resources.set('terraform_data.protect', hook({ hook: 'protect', prefix, ...wanted }, wanted));
   const versioned = {
     version: world.version ?? '0.2.0',
-    declaration: JSON.stringify([wanted, settings, world.placement]),
+    declaration: JSON.stringify([wanted, settings, world.placement, world.firewall]),
     containers: ids.map((id) => `c0ffee0${id}`).join(','),
     ...world.placement,
+    ...(world.firewall !== undefined && { firewall: JSON.stringify(world.firewall) }),
   };
   resources.set('terraform_data.version', hook({ hook: 'version', prefix }, versioned));
   return resources;
