@@ -268,8 +268,8 @@ groups:
           summary: '{{ $labels.pooler }} does not reach the primary of cluster {{ $labels.cluster }}'
           description: >-
             Its clients hang or are refused, even if its ports accept connections. npx --no-install pgraft-cluster start starts a pooler that is stopped, and
-            configures it again. With hosts, check that the firewall of the primary's machine admits the other machines and its own containers
-            to the ports of PostgreSQL and of the health checks.
+            configures it again. With hosts, check that any firewall of your own on the primary's machine admits the other machines and its own containers
+            to the ports of PostgreSQL and of the health checks. npx --no-install pgraft-cluster status says whether Docker has lost its rules.
 
       - alert: PgraftNoPostgresMetrics
         expr: >-

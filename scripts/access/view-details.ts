@@ -1,5 +1,6 @@
 /** The details of a ClusterView, as plain values. Their readers are in status/. */
 import * as z from 'zod';
+import type { Firewall } from '../../cluster/firewall.js';
 import type { Leads } from '../../cluster/pooler.js';
 import type { Exporter } from './docker.js';
 
@@ -294,7 +295,26 @@ export interface HeartbeatView {
   readonly stopped: readonly string[];
 }
 
+export type FirewallFault =
+  'no-program' | 'missing' | 'not-in-force' | 'out-of-date' | 'not-watched' | 'former-table' | 'no-docker-rules';
+
+export interface MachineFirewall {
+  /** Of the machine. */
+  readonly id: number;
+  readonly faults: readonly FirewallFault[];
+  /** Why it could not be checked. @default - it was */
+  readonly problem?: string;
+}
+
+export interface FirewallView {
+  /** As last deployed; null if the code says nothing about a firewall. */
+  readonly setting: Firewall | null;
+  /** Empty unless the setting names networks. */
+  readonly machines: readonly MachineFirewall[];
+}
+
 export type Detail =
+  | 'firewall'
   | 'nodes'
   | 'missingDisks'
   | 'takeover'

@@ -7,6 +7,7 @@ import type {
   LostServer,
   MissingDisk,
   ExporterView,
+  FirewallView,
   PoolerView,
   PendingSettings,
   Pressure,
@@ -85,6 +86,8 @@ export interface ClusterView {
   readonly exporters?: readonly ExporterView[] | undefined;
   /** Undefined without the setting `heartbeat`, or if that was not read. */
   readonly heartbeat?: HeartbeatView | undefined;
+  /** Undefined without `hosts`, or if that was not read. */
+  readonly firewall?: FirewallView | undefined;
   /** Undefined without TLS, or if that was not read. */
   readonly tls?: TlsView | undefined;
   /** Undefined if the cluster is not protected, or that was not read. */

@@ -2,6 +2,7 @@
  * Whether the poolers of `hosts` can connect to every server. A pooler that a firewall keeps from a standby serves well,
  * until that standby becomes the primary. The ports are tried from inside its container, which works with every release.
  */
+import { commandName } from '../../base/commands.mjs';
 import { machineIdOf } from '../../cluster/hosts.js';
 import { networkName } from '../../cluster/topology.js';
 import { answeringObjects, type Container } from '../access/docker.js';
@@ -10,6 +11,7 @@ import { snippets } from '../access/image/snippets.js';
 import { readCluster, type Sources } from '../access/read.js';
 import type { PoolerView, UnreachedServer } from '../access/view-details.js';
 import { isReportReplica, type ClusterView } from '../access/view.js';
+import { dockerRestartAdvice } from './firewall.js';
 
 /** Seconds for the first try, which must not hold up the status and so proves nothing by failing. */
 export const quickTry = 0.5;
@@ -104,11 +106,13 @@ export function unreachedRemarks(view: ClusterView): string[] {
   return (view.poolers ?? []).flatMap((pooler) => sentencesOf(view, pooler));
 }
 
-function sentencesOf({ prefix }: ClusterView, { container, unreached = [] }: Tried): string[] {
+function sentencesOf(view: ClusterView, { container, unreached = [] }: Tried): string[] {
+  const { prefix } = view;
+  const from = machineIdOf(prefix, container);
   return unreached.map(
     ({ container: server, host, ports }) =>
       `${container}: it does not reach ${server} at ${host}, port ${ports.join(' and ')}, so it cannot lead clients to that server; ` +
-      firewallAdvice(prefix, machineIdOf(prefix, container), machineIdOf(prefix, server)),
+      (dockerRestartAdvice(view, from) ?? firewallAdvice(prefix, from, machineIdOf(prefix, server))),
   );
 }
 
@@ -118,6 +122,6 @@ export function firewallAdvice(prefix: string, from: number | undefined, to: num
     from === to ? `its own containers, which are in the subnet of ${networkName(prefix)}` : `machine ${from ?? '?'}`;
   return (
     `check that the input rules of a firewall such as ufw on machine ${to ?? '?'} admit ${source} ` +
-    `(docs/guide/production.md#2-close-the-ports). If all rules of machine ${from ?? '?'} were flushed, restart pgraft-firewall and Docker there`
+    `(docs/reference/machines.md#other-firewalls). If all rules of machine ${from ?? '?'} were flushed, ${commandName('provision')} restarts Docker there`
   );
 }

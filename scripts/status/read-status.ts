@@ -10,6 +10,7 @@ import { askTlsOnHosts, readTlsView } from './certificates.js';
 import { databaseReaders } from './databases.js';
 import { readMissing } from './dependencies.js';
 import { diskSentences, readMissingDisks } from './disks.js';
+import { readFirewallView } from './firewall.js';
 import { problemsOf } from './health.js';
 import { readHeartbeat } from './heartbeat.js';
 import { readIdleBackup } from './idle-backup.js';
@@ -28,7 +29,7 @@ import { readTakeover } from './read-takeover.js';
 import { readFailovers } from './recent-failovers.js';
 import { withoutReportSettings } from './report-replicas.js';
 import { readSettingDifferences } from './setting-differences.js';
-import { poolerProblems, readExporters, readPoolers } from './sidecars.js';
+import { poolerProblems, readExporters, readPoolers, withDockerRestarts } from './sidecars.js';
 import { readSlots } from './slots.js';
 import { standbyOf } from './standby.js';
 import { withRecordsIfFollowing } from './standby-records.js';
@@ -91,7 +92,8 @@ async function readServices(live: Live): Promise<ClusterView | undefined> {
     readTlsView(docker, objects, view, tlsAnswers),
   ]);
   const unchecked = [...(view.unchecked ?? []), ...(details.unchecked ?? [])];
-  return { ...view, ...exporters, ...(lostServers.length > 0 && { lostServers }), ...details, unchecked, tls };
+  const lost = lostServers.length > 0 && { lostServers };
+  return withDockerRestarts({ ...view, ...exporters, ...lost, ...details, unchecked, tls });
 }
 
 /** A server that has just been waited for in vain is not waited for with each detail. */
@@ -131,6 +133,7 @@ async function readDetails(
         primary?.endpoint && readBackups(sql, primary.endpoint, deadline, onUnknown.bind(undefined, primary.id)),
       isBackupIdle: async (...asking) => readIdleBackup(sql, view, ...asking),
       heartbeat: async (...asking) => readHeartbeat(sql, view, ...asking),
+      firewall: async (...asking) => readFirewallView({ docker, sql }, view, ...asking),
       logicalSlots: async (...asking) => readSlots(sql, view, ...asking),
       verification: async (...asking) => (isPassive ? undefined : readVerification({ sql }, view, ...asking)),
       upgrade: async (...asking) => readUpgrade(sql, view, ...asking),

@@ -6,6 +6,7 @@ import { keyRemarks } from './backup-lines.js';
 import { tlsRemarks } from './certificates.js';
 import { diskRemarks } from './disks.js';
 import { extensionRemarks } from './extensions.js';
+import { firewallRemarks } from './firewall.js';
 import { exporterRemarks } from './sidecars.js';
 import { pendingRemarks } from './pending-settings.js';
 import { unreachedRemarks } from './pooler-reach.js';
@@ -39,6 +40,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...architectureRemarks(view),
     ...slowRemarks(view),
     ...versionRemarks(view),
+    ...firewallRemarks(view),
     ...networkRemarks(view),
     ...unreachedRemarks(view),
     ...failoverRemarks(view),

@@ -12,6 +12,7 @@ import {
 import { alignedLines } from '../lib/aligned-lines.js';
 import { terminalLine } from '../lib/terminal-text.js';
 import { commitsWait, failoverSafety, failoverSentence } from './failover.js';
+import { noFirewallLines } from './firewall.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
 import { problemOf, problemsOf, quorumOf } from './health.js';
 import { heartbeatRemarks } from './heartbeat.js';
@@ -34,6 +35,7 @@ export function shortStatus(view: ClusterView, colours: Paint = plain): string {
     ...problems.map((problem) => paint.bad(`- ${problem}`)),
     ...failoverWarning(view).map(paint.notable),
     ...(lacksBackups(view) ? [paint.notable(noBackupsSentence(view.prefix))] : []),
+    ...noFirewallLines(view).map(paint.notable),
     // a receiver that was never called raises no alarm, so nothing else may tell of this
     ...heartbeatRemarks(view).map((remark) => paint.notable(`Warning: ${remark}`)),
   ];

@@ -9,6 +9,7 @@ import { answeringServers, primaryOf, type ClusterView } from '../access/view.js
 import type { Engines } from '../access/engines.js';
 import { declaredMachines } from '../access/declared-machines.js';
 import { creatingCommand } from '../lib/own-stack.js';
+import { dockerRestartAdvice } from './firewall.js';
 import { dockerFor } from './machine-advice.js';
 import { addressesOf, firewallAdvice, quickTry, serversToTry, unreachedIn } from './pooler-reach.js';
 import type { ExporterView, PoolerView, UnreachedServer } from '../access/view-details.js';
@@ -26,9 +27,6 @@ const fullProblem =
 
 const lateAddressFix =
   'The machine did not have that address when Docker started. Set the sysctl net.ipv4.ip_nonlocal_bind=1 there';
-const firewallFix =
-  ". Check that the input rules of the machine's firewall, such as ufw, admit its own containers. " +
-  'If all rules were flushed, restart pgraft-firewall and Docker there';
 
 /** The problem of a pooler or exporter that runs without the cluster's network, and so without its ports. */
 function cutOffProblem({ offNetwork, lostNetwork }: Pick<Exporter, 'offNetwork' | 'lostNetwork'>): string | undefined {
@@ -53,11 +51,36 @@ function stoppedProblem(
   return `the container is ${status}; ${remedy}`;
 }
 
-/** The problem of a pooler or exporter that runs and does not serve. */
-function brokenProblem(container: string, why: string, docker: string): string {
-  // only a machine of hosts has a firewall by our guide
+/** For a pooler or exporter that runs and does not serve. */
+function brokenAdvice(container: string, docker: string): string {
+  const firewallFix =
+    ". Check that the input rules of the machine's firewall, such as ufw, admit its own containers. " +
+    `If all rules were flushed, ${commandName('provision')} restarts Docker there`;
+  // only a machine of hosts is expected to have a firewall
   const flushed = docker === dockerAt(undefined) ? '' : firewallFix;
-  return `${why}; ${commandName('start')} configures it again, and ${docker} logs ${container} tells more${flushed}`;
+  return `${commandName('start')} configures it again, and ${docker} logs ${container} tells more${flushed}`;
+}
+
+/** The companions are read before the firewall. Where Docker's rules are gone, that replaces the guesses at a cause. Pure. */
+export function withDockerRestarts(view: ClusterView): ClusterView {
+  const { prefix, poolers, exporters } = view;
+  const corrected = <T extends Pick<PoolerView, 'problem'>>(container: string, one: T): T => {
+    const id = machineIdOf(prefix, container);
+    const advice = dockerRestartAdvice(view, id);
+    if (advice === undefined) return one;
+    const guesses = [brokenAdvice(container, dockerFor(view, id)), firewallAdvice(prefix, id, id)];
+    return { ...one, problem: guesses.reduce((text, guess) => text?.replace(guess, advice), one.problem) };
+  };
+  const ofPooler = (one: PoolerView) => ({
+    ...corrected(one.container, one),
+    ...(one.session && { session: corrected(one.container, one.session) }),
+  });
+  const ofExporters = exporters?.map((one) => corrected(one.container, one));
+  return {
+    ...view,
+    ...(poolers && { poolers: poolers.map(ofPooler) }),
+    ...(ofExporters && { exporter: ofExporters[0], exporters: ofExporters }),
+  };
 }
 
 /**
@@ -106,7 +129,7 @@ async function readPooler(
   const isUnchanged = now.serves && String(now.to) === String(before.to);
   const problemOf = (atLogin: string | undefined) => {
     const why = now.failure ?? (isUnchanged ? atLogin : undefined);
-    return why && (fullServer.test(why) ? fullProblem : brokenProblem(container, why, dockerOn(engine)));
+    return why && (fullServer.test(why) ? fullProblem : `${why}; ${brokenAdvice(container, dockerOn(engine))}`);
   };
   return { ...viewOf(now.to, problemOf(atPool), problemOf(atSession)), ...(unreached.length > 0 && { unreached }) };
 }
@@ -154,9 +177,9 @@ export function poolerProblems(view: ClusterView): string[] {
 function problemsOfPoolers(view: ClusterView): { container: string; why: string }[] {
   const hasPrimary = primaryOf(view) !== undefined;
   return (view.poolers ?? []).flatMap(({ container, to, problem, session }) => {
-    const docker = dockerFor(view, machineIdOf(view.prefix, container));
-    const why =
-      problem ?? (to.length === 0 && hasPrimary ? brokenProblem(container, 'it finds no server', docker) : undefined);
+    const id = machineIdOf(view.prefix, container);
+    const advice = dockerRestartAdvice(view, id) ?? brokenAdvice(container, dockerFor(view, id));
+    const why = problem ?? (to.length === 0 && hasPrimary ? `it finds no server; ${advice}` : undefined);
     return [...new Set([why, session?.problem])].flatMap((one) => (one === undefined ? [] : [{ container, why: one }]));
   });
 }
@@ -203,7 +226,7 @@ export async function readExporter(
   const problem =
     isBlocked === true
       ? `${cause}; ${firewallAdvice(view.prefix, machine, machine)}`
-      : brokenProblem(container, cause, dockerOn(engine));
+      : `${cause}; ${brokenAdvice(container, dockerOn(engine))}`;
   return { ...exporter, problem };
 }
 

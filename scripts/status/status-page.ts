@@ -5,6 +5,7 @@ import { tlsLines } from './certificates.js';
 import { failoverSafety, failoverSentence } from './failover.js';
 import { downSince, mayLeadUnseen, problemsOf, quorumOf, unescapedProblemsOf } from './health.js';
 import { votesWhileStarting } from './starting-standby.js';
+import { noFirewallLines } from './firewall.js';
 import { escaping, plain, sizeText, type Paint } from './format.js';
 import { heartbeatLines } from './heartbeat.js';
 import { lacksBackups, noBackupsSentence } from './no-backups.js';
@@ -66,6 +67,7 @@ export function statusPage(view: ClusterView, colours: Paint = plain): string {
     ),
     block('Logical Slots', view.logicalSlots && slotLines(view, view.logicalSlots, paint)),
     block('Machines', view.machines && machineLines(view, paint)),
+    block('Firewall', noFirewallLines(view).map(paint.notable)),
     block('Storage', storageLines(view).map(terminalLine)),
     block('Backups', view.backups && backupLines(view, view.backups).map(terminalLine)),
     block('Backups', lacksBackups(view) ? [paint.notable(noBackupsSentence(view.prefix))] : []),

@@ -25,6 +25,7 @@ const details = {
   differences: { subject: 'differences of settings', judged: false },
   pendingSettings: { subject: 'settings that wait for a restart', judged: false },
   heartbeat: { subject: 'the heartbeat', judged: false },
+  firewall: { subject: 'whether a firewall is declared', judged: false },
   version: { subject: 'its version', judged: false },
   failovers: { subject: 'recent failovers', judged: false },
 } as const;
