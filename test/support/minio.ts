@@ -1,4 +1,4 @@
-/** MinIO over TLS on the loopback address. Unlike rclone, it has users with policies. */
+/** MinIO over TLS on the loopback address, or in the network of a rig. Unlike rclone, it has users with policies. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,6 +13,8 @@ import { mustRun } from './shell.js';
 const versions = { server: '2025.01.20.14.49.07', client: '2025.08.13.08.35.41' };
 const root = { MINIO_ROOT_USER: 'root-key', MINIO_ROOT_PASSWORD: 'root-secret' };
 
+type Command = readonly [string, ...string[]];
+
 export interface Minio {
   readonly endpoint: string;
   /** The path of its self-signed certificate. */
@@ -23,21 +25,23 @@ export interface Minio {
   close(): Promise<void>;
 }
 
-export async function openMinio(): Promise<Minio> {
+/** @param enter puts a command into the network that has `address` */
+export async function openMinio(address = '127.0.0.1', enter = (command: Command) => command): Promise<Minio> {
   const server = join(await condaEnvironment(`minio-server=${versions.server}`), 'bin', 'minio');
   const client = join(await condaEnvironment(`minio-client=${versions.client}`), 'bin', 'mc');
   const directory = mkdtempSync(join(tmpdir(), 'pgraft-minio-'));
   const certificate = join(directory, 'store.pem');
   const certificates = join(directory, 'certs');
-  await issueStoreCertificate(directory, '127.0.0.1');
+  await issueStoreCertificate(directory, address);
   mkdirSync(certificates);
   copyFileSync(certificate, join(certificates, 'public.crt'));
   copyFileSync(join(directory, 'store.key'), join(certificates, 'private.key'));
 
   const ports = await takePorts(22_500, 22_599, 1);
-  const endpoint = `127.0.0.1:${ports[0]}`;
+  const endpoint = `${address}:${ports[0]}`;
   const usual = { PATH: process.env['PATH'], HOME: directory };
-  const child = spawn(server, ['server', '--address', endpoint, '--certs-dir', certificates, join(directory, 'data')], {
+  const [program, ...options] = enter([server, 'server', '--address', endpoint, '--certs-dir', certificates]);
+  const child = spawn(program, [...options, join(directory, 'data')], {
     env: { ...usual, ...root, MINIO_BROWSER: 'off', MINIO_UPDATE: 'off' },
   });
   const exited = once(child, 'exit');
@@ -57,7 +61,8 @@ export async function openMinio(): Promise<Minio> {
 
   const url = `https://${root.MINIO_ROOT_USER}:${root.MINIO_ROOT_PASSWORD}@${endpoint}`;
   const env = { ...usual, MC_HOST_store: url, SSL_CERT_FILE: certificate };
-  const mc = async (...args: string[]) => (await mustRun(client, args, { env })).stdout;
+  const [mcProgram, ...mcArgs] = enter([client]);
+  const mc = async (...args: string[]) => (await mustRun(mcProgram, [...mcArgs, ...args], { env })).stdout;
   return {
     endpoint,
     certificate,

@@ -1,13 +1,13 @@
 /** A user's own app with the installed package: a test rewrites its main file, and the real Terraform applies it. */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeAbandonedObjects, removeObjectsWith, serversOf } from './docker-objects.js';
-import { buildImageOf, ensureImage } from './image.js';
+import { ensureImage } from './image.js';
+import { withRelease } from './installed-release.js';
 import { unpackedProject, userEnvironment } from './packed-project.js';
 import { releasePorts, takePorts } from './ports.js';
-import { docker, dockerLines, mustRun, run, type Ended, type RunOptions } from './shell.js';
+import { docker, dockerLines, run, type Ended, type RunOptions } from './shell.js';
 
-const repository = join(import.meta.dirname, '..', '..');
 const terraformProgram = process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform';
 const mostServers = 5;
 const psql = ['psql', '-U', 'postgres', '-d', 'app', '-XAt', '-v', 'ON_ERROR_STOP=1', '-c'];
@@ -79,23 +79,7 @@ export class OwnApp {
 
   /** Run `work` with the package of a released commit installed, then install that of this checkout again. */
   async withRelease(revision: string, work: () => Promise<void>): Promise<void> {
-    const installed = join(this.directory, 'node_modules', 'pgraft-cluster');
-    const [aside, archive] = [join(this.directory, 'current'), join(this.directory, 'release.tar')];
-    await mustRun('git', ['archive', '--output', archive, revision, ':!test', ':!docs'], { cwd: repository });
-    renameSync(installed, aside);
-    try {
-      mkdirSync(installed);
-      await mustRun('tar', ['--extract', '--file', archive, '--directory', installed]);
-      // from 0.2.0 on, a package brings its compiled code
-      const prepare = join(installed, 'setup', 'prepare.mjs');
-      if (existsSync(prepare)) await mustRun('node', [prepare], { cwd: installed });
-      // a build takes longer than a deploy may
-      buildImageOf(installed);
-      await work();
-    } finally {
-      rmSync(installed, { recursive: true, force: true });
-      renameSync(aside, installed);
-    }
+    await withRelease(this.directory, revision, work);
   }
 
   /** Write the main file. `body` is JavaScript that has `stack`, `cdktf`, `Construct` and `PgraftCluster`. */

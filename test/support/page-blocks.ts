@@ -11,7 +11,11 @@ export function blockIn(path: string, heading: string, language = 'console'): st
 
 /** As blockIn(), but all of them. */
 export function blocksIn(path: string, heading: string, language = 'console'): string[] {
-  const page = readFileSync(join(import.meta.dirname, '../../docs', path), 'utf8');
+  return blocksOf(readFileSync(join(import.meta.dirname, '../../docs', path), 'utf8'), heading, language);
+}
+
+/** As blocksIn(), for the text of a page. */
+export function blocksOf(page: string, heading: string, language = 'console'): string[] {
   const blocks: string[] = [];
   let section: string | undefined;
   // a block is matched whole, so that a comment of a script in it is not taken for a heading

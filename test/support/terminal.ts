@@ -21,7 +21,7 @@ export interface TerminalOptions {
   readonly columns: number;
   readonly rows: number;
   /** Added to this process's environment, which is without settings and NO_COLOR. */
-  readonly env?: Readonly<Record<string, string>>;
+  readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
 export const ctrlC = '\x03';

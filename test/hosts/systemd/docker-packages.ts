@@ -29,10 +29,10 @@ export async function chooseContainerdStore(machine: Machine): Promise<void> {
   await machine.run('mkdir /etc/docker; cat >/etc/docker/daemon.json', settings);
 }
 
-/** The machine cannot pull it, so it gets that of this machine's engine. */
-export async function provideBaseImage(rig: Rig, machine: Machine): Promise<void> {
+/** The machine cannot pull the base image, so it gets that of this machine's engine. @param others that it need not build */
+export async function provideImages(rig: Rig, machine: Machine, others: readonly string[]): Promise<void> {
   const load = rig.asOperator(['ssh', machine.ssh, 'docker', 'load']);
-  await mustRun('bash', ['-o', 'pipefail', '-c', 'docker save "$0" | "$@"', baseImage, ...load]);
+  await mustRun('bash', ['-o', 'pipefail', '-c', 'docker save $0 | "$@"', [baseImage, ...others].join(' '), ...load]);
   const dockerfile = `FROM ${baseImage}\nRUN echo '${proxySetting}' >/etc/apt/apt.conf.d/proxy\n`;
   await machine.run(`docker build --quiet --tag ${baseImage} -`, dockerfile);
 }

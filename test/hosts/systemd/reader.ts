@@ -1,38 +1,53 @@
-/** Somebody who has installed the package in an app of their own, and types the guide for three machines of a rig. */
+/** Somebody who has installed the package in an empty directory, and types the guide for the machines of a rig. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
+import { singleQuoted } from '../../../scripts/lib/single-quoted.js';
 import { unpackedProject, userEnvironment } from '../../support/packed-project.js';
-import { blockIn, blocksIn, withProgram } from '../../support/page-blocks.js';
+import { blocksIn, withProgram } from '../../support/page-blocks.js';
 import { run, type Ended } from '../../support/shell.js';
+import { openTerminal } from '../../support/terminal.js';
 import type { Rig } from '../rig.js';
-import { addressOf, operatorAddress } from '../rig/network.js';
+import { addressOf } from '../rig/network.js';
 import type { Machine } from './machine.js';
 
-/** Milliseconds for one block. The first deploy compiles the images. */
+/** Milliseconds for one block. The first deploy may compile the images. */
 export const blockDeadline = 25 * 60_000;
 
-/** A block of the guide, with the addresses of the rig. @param index among the blocks of that language under the heading */
+export const program = 'npx --no-install pgraft-cluster';
+
+/** It has the operator's address. */
+export const clientNetwork = `${addressOf(240)}/28`;
+
+/** A block of the manual, with the addresses of the rig. @param index among the blocks of that language under the heading */
 export function printed(page: string, heading: string, language = 'console', index = 0): string {
-  const block = blocksIn(`guide/${page}.md`, heading, language)[index];
+  const block = blocksIn(`${page}.md`, heading, language)[index];
   if (block === undefined) throw new Error(`${page}.md has no ${language} block ${index + 1} under "${heading}"`);
+  return withAddresses(block);
+}
+
+export function withAddresses(block: string): string {
   return block
-    .replace('10.0.1.0/24', operatorAddress)
+    .replaceAll('10.0.1.0/24', clientNetwork)
     .replaceAll(/\b10\.0\.0\.(\d)\b/g, (_, id) => addressOf(Number(id)));
 }
 
 export class Reader {
+  /** The `export` commands that they have typed, which hold for later blocks too. */
+  private exports = '';
+
   private constructor(
     private readonly rig: Rig,
-    private readonly directory: string,
+    readonly directory: string,
     private readonly env: Readonly<Record<string, string | undefined>>,
   ) {}
 
-  static async open(rig: Rig): Promise<Reader> {
+  /** @param hasEngine whether their computer has this machine's engine, from which a deploy copies the images */
+  static async open(rig: Rig, { hasEngine = false } = {}): Promise<Reader> {
     const directory = await unpackedProject(`${rig.name}-app`);
-    writeFileSync(join(directory, 'cdktf.json'), blockIn('guide/own-stack.md', 'First steps', 'json'));
-    // their computer has no engine, from which a deploy would copy the images
-    const noEngine = `unix://${join(directory, 'no-engine')}`;
-    return new Reader(rig, directory, { ...userEnvironment(directory), DOCKER_HOST: noEngine });
+    const usual = Object.entries(userEnvironment(directory)).filter(([name]) => !name.startsWith('AWS_'));
+    const engine = !hasEngine && { DOCKER_HOST: `unix://${join(directory, 'no-engine')}` };
+    return new Reader(rig, directory, { ...Object.fromEntries(usual), ...engine });
   }
 
   get main(): string {
@@ -43,17 +58,42 @@ export class Reader {
     writeFileSync(join(this.directory, 'main.ts'), text);
   }
 
+  /** Changes main.ts. @param replacement as for String.replace() */
+  edit(found: string | RegExp, replacement: string): void {
+    const edited = this.main.replace(found, replacement);
+    if (edited === this.main) throw new Error(`main.ts lacks ${String(found)}:\n${edited}`);
+    this.main = edited;
+  }
+
   /** In the app's directory. It ends at the first command that fails. */
   async attempt(script: string, input = ''): Promise<Ended> {
-    const [program, ...args] = this.rig.asOperator(['bash', '-ec', withProgram(script, this.directory)]);
-    return run(program, args, { cwd: this.directory, env: this.env, input, deadline: blockDeadline });
+    const [shell, ...args] = this.shellFor(script);
+    return run(shell, args, { cwd: this.directory, env: this.env, input, deadline: blockDeadline });
   }
 
   /** @returns its output @throws Error with that when a command fails */
   async type(script: string, input = ''): Promise<string> {
-    const { status, output } = await this.attempt(script, input);
-    if (status !== 0) throw new Error(`${script}\nended with status ${status}:\n${output.slice(-8_000)}`);
-    return output;
+    return outputOf(script, await this.attempt(script, input));
+  }
+
+  /** As type(), but at a terminal, where they answer each question with yes. */
+  async typeAndAgree(script: string): Promise<string> {
+    const [question, ended] = ['[y/N]', 'the shell has ended'];
+    const command = this.shellFor(`trap 'echo ${ended}' EXIT\n${script}`).map(singleQuoted).join(' ');
+    const env = { ...Object.fromEntries(Object.keys(process.env).map((name) => [name, undefined])), ...this.env };
+    const terminal = openTerminal(command, { cwd: this.directory, columns: 200, rows: 50, env });
+    try {
+      for (let answered = 0; ; answered += 1) {
+        const isOver = (text: string) => text.includes(ended);
+        const isWaiting = (text: string) => isOver(text) || text.split(question).length > answered + 1;
+        if (isOver(await terminal.until('a question', isWaiting, blockDeadline))) break;
+        terminal.type('y\n');
+      }
+      const status = await terminal.end(blockDeadline);
+      return outputOf(script, { status, output: stripVTControlCharacters(terminal.output()).replaceAll('\r\n', '\n') });
+    } finally {
+      terminal.close();
+    }
   }
 
   /** As type(), after logging in to the machine. */
@@ -61,15 +101,22 @@ export class Reader {
     return this.type(`ssh ${ssh} 'bash -ec "$(cat)"'`, script);
   }
 
-  async saveOn({ ssh }: Machine, path: string, text: string): Promise<void> {
-    await this.type(`ssh ${ssh} sudo tee ${path}`, text);
-  }
-
   async status(): Promise<Ended> {
-    return this.attempt('npx --no-install pgraft-cluster status');
+    return this.attempt(`${program} status`);
   }
 
   close(): void {
     rmSync(this.directory, { recursive: true, force: true });
   }
+
+  private shellFor(script: string) {
+    const whole = this.exports + withProgram(script, this.directory);
+    this.exports += script.match(/^export .*\n/gm)?.join('') ?? '';
+    return this.rig.asOperator(['bash', '-ec', whole]);
+  }
+}
+
+function outputOf(script: string, { status, output }: Pick<Ended, 'status' | 'output'>): string {
+  if (status !== 0) throw new Error(`${script}\nended with status ${status}:\n${output.slice(-8_000)}`);
+  return output;
 }
