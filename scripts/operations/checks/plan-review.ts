@@ -22,6 +22,7 @@ import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import { readBackups } from '../../status/backups.js';
 import { withDisksOfSilent } from '../../status/disks.js';
+import { recordsIfKnown } from '../../access/server-records.js';
 import { readUnloggedRelations } from '../../access/unlogged-relations.js';
 import { primaryOf } from '../../access/view.js';
 import { changesOf, sentInState, type SentSettings } from '../../plan/changes.js';
@@ -48,6 +49,7 @@ import { costOfComparison, whyCompared } from '../../verify/comparison.js';
 import { loadOf } from '../../verify/load.js';
 import { withVerification } from '../../access/verification-record.js';
 import { checkCatalog } from './catalog-checks.js';
+import { withDeployedFirewall } from './deployed-firewall.js';
 import { checkFirewallClients } from './firewall-clients.js';
 import { hookVariablesAfter, Inquiry } from './inquiry.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
@@ -256,7 +258,10 @@ async function gather(
     withDocker && situation.kind !== 'absent' ? (await readProtection(prefix, openDocker())).held : undefined;
   const planned = withHolders(withReleases(changesOf(prefix, plan, await sentTo(situation, plan)), situation), held);
   const { restarts, ...findings } = await checkPlan({ ...checked, changes: planned, withDocker });
-  const changes = withRestarts(planned, restarts);
+  const isOnMachines = withDocker && situation.kind === 'live' && situation.view.machines !== undefined;
+  const changes = await withDeployedFirewall(withRestarts(planned, restarts), async () =>
+    isOnMachines ? recordsIfKnown(await checked.inquiry.look()) : undefined,
+  );
   const found = {
     prefix,
     firstUnfinished,

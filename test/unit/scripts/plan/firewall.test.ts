@@ -2,7 +2,9 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import type { Firewall } from '../../../../cluster/firewall.js';
 import { withLive, type Live } from '../../../../scripts/access/open.js';
+import type { RecordKind } from '../../../../scripts/access/server-records.js';
 import { readClients } from '../../../../scripts/catalog/follow-up.js';
+import { withDeployedFirewall } from '../../../../scripts/operations/checks/deployed-firewall.js';
 import { checkFirewallClients } from '../../../../scripts/operations/checks/firewall-clients.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
 import { fromStateAlone } from '../../../../scripts/plan/limits.js';
@@ -78,6 +80,15 @@ describe('the review of the setting firewall', () => {
       );
     },
   );
+
+  it('learns from the servers that the networks are removed, if a failed deploy has left none in the state', async () => {
+    const input = inputOf({ firewall: office }, {}, { gone: ['terraform_data.version'] });
+    const get = <T>({ schema }: RecordKind<T>) => schema.parse({ cluster: { firewall: office, later: true } });
+    const changes = await withDeployedFirewall(input.changes, async () => Promise.resolve({ get }));
+    const opening: unknown = expect.stringContaining('everybody gains access');
+    expect(review(input).cares).not.toContainEqual(opening);
+    expect(review({ ...input, changes }).cares).toContainEqual(opening);
+  });
 
   it('names the machines that come and go', () => {
     const machines = machinesIn({ ...three, 4: 'active' });
