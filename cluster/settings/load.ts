@@ -25,13 +25,15 @@ export function rememberedSettingsPath(root: string, prefix: string): string {
  *
  * The .env file is git-ignored and holds what setup.mjs found out about this machine; the environment wins over it.
  *
+ * @param hosts stand in for the recorded machines, for a copy that has no record yet
  * @throws SettingsError with every mistake, also when cdktf.json is not JSON
  */
 export function loadSettings(
   root: string,
   environment: Readonly<Record<string, string | undefined>> = process.env,
+  hosts?: Hosts,
 ): ClusterSettings {
-  const settings = settingsOf(root, environment);
+  const settings = settingsOf(root, environment, hosts);
   const problem = settings.hosts === undefined ? unreachable(chosenEngine(environment)) : undefined;
   if (problem !== undefined) throw new SettingsError([problem]);
   // a cluster keeps the provider that has made it: the other one would replace its resources
@@ -46,12 +48,16 @@ export function usualPrefix(root: string): string {
   return parseSettings({ context: prefix === undefined ? {} : { prefix }, envFile: { PGRAFT_PREFIX } }).prefix;
 }
 
-function settingsOf(root: string, environment: Readonly<Record<string, string | undefined>>): ClusterSettings {
+function settingsOf(
+  root: string,
+  environment: Readonly<Record<string, string | undefined>>,
+  hosts?: Hosts,
+): ClusterSettings {
   return parseSettings({
     context: readContext(join(root, 'cdktf.json')),
     envFile: readEnvFile(root),
     remembered: (prefix) => readRemembered(rememberedSettingsPath(root, prefix)),
-    recordedHosts: (prefix) => recordedHosts(recordPath(root, prefix)),
+    recordedHosts: (prefix) => hosts ?? recordedHosts(recordPath(root, prefix)),
     environment,
   });
 }

@@ -105,7 +105,7 @@ export async function run(): Promise<number> {
   report.note(restoreAnnouncement(moment));
   if (as === settings.prefix) return restoreInPlace(settings, moment, begun);
   // validate the new prefix before contacting any server
-  loadSettings(projectDirectory, { ...process.env, PGRAFT_PREFIX: as });
+  loadSettings(projectDirectory, { ...process.env, PGRAFT_PREFIX: as }, settings.hosts);
   const request = { moment, as, from, allowPartial, keepPasswords, ofApp: (await clusterInApp())?.settings, report };
   const prepared = await withCancellation(async ({ end }) =>
     withLive(settings, async (live) => prepareRestore(live, settings, { ...request, end })),

@@ -113,7 +113,7 @@ export async function prepareRestore(
   const given = Object.entries(ports.variables).filter(([name]) => Boolean(process.env[name]));
   const variables: Record<string, string> = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
   Object.assign(process.env, variables);
-  const load = () => loadSettings(projectDirectory, { ...process.env, ...ports.variables });
+  const load = () => loadSettings(projectDirectory, { ...process.env, ...ports.variables }, settings.hosts);
   // the servers of a release do not have the archive's own
   const { packages, preloadLibraries, postgresVersion, postgresRelease } = settings;
   const source = archive.source ?? { packages, preloadLibraries, postgresVersion, postgresRelease };

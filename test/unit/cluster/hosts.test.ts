@@ -164,6 +164,14 @@ describe('the machines on record', () => {
     expect(record({ 1: 'active', 2: 'leaving' })).toEqual(['1 active']);
   });
 
+  it('are lent to a copy that has no record yet, whose firewall needs them', () => {
+    record({ 1: 'active' });
+    const original = { PGRAFT_FIREWALL: '10.0.1.0/24' };
+    const copy = { ...original, PGRAFT_PREFIX: 'copy' };
+    expect(() => loadSettings(root, copy)).toThrow('that is for the machines of hosts');
+    expect(loadSettings(root, copy, loadSettings(root, original).hosts)).toMatchObject({ prefix: 'copy', nodes: 1 });
+  });
+
   it('make the local engine irrelevant', () => {
     const remote = { DOCKER_HOST: 'ssh://192.0.2.9' };
     expect(() => loadSettings(root, remote)).toThrow('is on another machine');
