@@ -108,6 +108,10 @@ export const table: readonly Row[] = [
   ),
   feature(['scripts/operations/firewall/*'], 'hosts/lifecycle hosts/operate hosts/company'),
   feature(
+    ['scripts/operations/provision/*', 'scripts/commands/provision.ts', 'scripts/access/root-shell.ts'],
+    'hosts/systemd',
+  ),
+  feature(
     ['scripts/migrations/*'],
     'cluster/upgrade cluster/upgrade-damaged cluster/upgrade-hints cluster/upgrade-declared extension/server/verify-readers hosts/upgrade',
   ),
