@@ -169,7 +169,7 @@ function retirementOf(text: string, kept: string | undefined, prefixes: readonly
         systemctl daemon-reload`
       : `cp --preserve ${file} ${file}.new
         base64 --decode <<<${Buffer.from(kept, 'latin1').toString('base64')} >${file}.new
-        nft --check --file ${file}.new
+        ! nft --check --file ${file} 2>/dev/null || nft --check --file ${file}.new
         sync ${file}.new
         mv ${file}.new ${file}`;
   const script = `for prefix in ${prefixes.map(singleQuoted).join(' ')}; do

@@ -54,7 +54,15 @@ async function onEach(
   work: (plan: MachinePlan, report: Report) => Promise<void>,
 ): Promise<void> {
   const progress = openProgress(process.stdout, process.stderr);
-  const outcomes = await Promise.allSettled(plans.map(async (plan) => work(plan, progressReport(progress))));
+  // a terminal has one line for what is under way, which the machines share
+  progress.working('Work on the machines');
+  const reportFor = ({ machine }: MachinePlan) => {
+    const detail = (line: string) => {
+      progress.detail(`machine ${machine.id}: ${line}`);
+    };
+    return progressReport({ working: ignore, detail, print: progress.print });
+  };
+  const outcomes = await Promise.allSettled(plans.map(async (plan) => work(plan, reportFor(plan))));
   progress.end();
   const problems = outcomes.flatMap((outcome) => {
     if (outcome.status === 'fulfilled') return [];

@@ -3,6 +3,8 @@ import type { Server } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { singleQuoted } from '../../../scripts/lib/single-quoted.js';
+import { stopRecord } from '../../../scripts/operations/provision/docker.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { inheritedVariables } from '../../support/inherited-variables.js';
 import { sample } from '../../support/sample.js';
 import { run, type Ended } from '../../support/shell.js';
@@ -193,11 +195,28 @@ table inet pgraft {
     expect((await overSsh(used, 'docker ps')).status).toBe(0);
   });
 
-  it('Docker is restarted when a reload of nftables.service has deleted its rules', async () => {
-    const dockerRules = async () => used.run('nft list ruleset | grep -c "jump DOCKER" || true');
-    await used.run('ufw disable; systemctl reload nftables');
-    expect(await dockerRules()).toBe('0');
+  const dockerRules = async () => used.run('nft list ruleset | grep -c "jump DOCKER" || true');
+  const stateOf = async (container: string, fields: string) =>
+    used.run(`docker inspect --format '{{with .State}}${fields}{{end}}' ${container}`);
+
+  it("Docker is not restarted for its deleted rules while only another cluster's server runs", async () => {
+    await used.run(`tar --create --dereference /bin/{sh,sleep} $(ldd /bin/sh | grep -o '/[^ ]*') | docker import - idle
+      docker run --detach --name crm-primary --label pgraft.cluster=crm --label pgraft.node=1 \\
+        --restart always --health-cmd 'sleep 2' --health-interval 1s --stop-timeout 0 idle /bin/sleep infinity
+      ufw disable; systemctl reload nftables`);
+    const started = await stateOf('crm-primary', '{{.StartedAt}}');
+    const { status, output } = await provision([used.ssh], ['--yes']);
+    expect([status, output]).toEqual([1, expect.stringContaining('crm-primary of cluster crm runs there')]);
+    expect([await dockerRules(), await stateOf('crm-primary', '{{.StartedAt}}')]).toEqual(['0', started]);
+  });
+
+  it('a run that was killed after it had stopped its own server is finished, and both servers are back', async () => {
+    await used.run(`docker create --name shop-primary idle /bin/sleep infinity
+      ${stopRecord('shop').begin('shop-primary').script}`);
+    const health = async () => stateOf('crm-primary', '{{.Health.Status}}');
+    await eventually('the other server to be healthy', health, (status) => status === 'healthy', wide);
     expect(await succeeds([used.ssh], '--yes')).toContain('Restart Docker');
+    expect([await health(), await stateOf('shop-primary', '{{.Status}}')]).toEqual(['healthy', 'running']);
     expect(await dockerRules()).not.toBe('0');
   });
 });
