@@ -7,8 +7,8 @@ describe('the journey', () => {
   it('runs every command on a cluster, in .ci/run', () => {
     expect(gateFiles()).toContain('cluster/journey/journey.test.ts');
     const tried = new Set(steps.flatMap((step) => step.commands));
-    // init works on no cluster
-    expect([...tried, 'init'].sort()).toEqual(Object.keys(commands).sort());
+    // init works on no cluster, and provision needs machines with systemd, which the suite `machines` has
+    expect([...tried, 'init', 'provision'].sort()).toEqual(Object.keys(commands).sort());
   });
 
   it('keeps one cluster: each step needs what the one before it leaves', () => {

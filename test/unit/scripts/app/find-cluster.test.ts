@@ -174,3 +174,11 @@ it("update-postgres names the prop for an app's cluster, which reads no settings
   );
   expect(requestRelease).not.toHaveBeenCalled();
 });
+
+it('--stack chooses among clusters of one prefix, and is refused if it has none', async () => {
+  world.clusters = [shop, { ...shop, stack: 'staging', home: 'staging' }];
+  const { findCluster, clusterInApp } = await load();
+  await expect(findCluster('test')).rejects.toThrow('shop in stack platform, shop in stack staging');
+  await findCluster('staging');
+  expect([process.env['PGRAFT_HOME'], (await clusterInApp())?.stack]).toEqual(['staging', 'staging']);
+});
