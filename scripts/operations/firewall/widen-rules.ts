@@ -11,7 +11,7 @@ import { admitting, neededRules, type Declared } from './needed-rules.js';
  *
  * If `cluster` names no networks, the rules of an earlier deploy stay until this one ends, and only admit its machines.
  */
-export async function widenRules(cluster: Declared, objects: ClusterObjects, docker: Engines): Promise<Outcome[]> {
+async function widenRules(cluster: Declared, objects: ClusterObjects, docker: Engines): Promise<Outcome[]> {
   const active = (cluster.machines ?? []).filter(isActive).map(({ address }) => address);
   return changeRules(cluster.prefix, objects, docker, (machine, stored) => {
     const needed = neededRules(cluster, objects, machine);
