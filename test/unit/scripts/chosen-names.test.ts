@@ -170,7 +170,7 @@ describe('in the review', () => {
     'creates role shop_web',
     '"Shop-2" still owns table public._prisma_migrations and table "Bücher".a$b',
     'creates role "alice@example.com"',
-    "allowFrom: ['fd00::/8'], as in docs/guide/production.md#2-close-the-ports",
+    "allowFrom: ['fd00::/8'], as in docs/reference/machines.md#other-firewalls",
   ])('%s stays as it is', (sentence) => {
     expect(reviewText(saying(sentence))).toContain(`\n- ${sentence}\n`);
   });
