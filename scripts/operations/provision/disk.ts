@@ -21,11 +21,10 @@ export function diskProbe(device: string | undefined): string {
 export function planDisk(output: string, device: string | undefined): Decision {
   const lines = output.trim().split('\n');
   const fact = (key: string) => lines.find((line) => line.startsWith(`${key}=`))?.slice(key.length + 1);
-  const [refusal, other, old] = [fact('refusal'), fact('other'), fact('old')];
+  const [refusal, old] = [fact('refusal'), fact('old')];
   if (refusal !== undefined) return { refusals: [refusal] };
 
   const warnings = [
-    other && `Docker's data has a disk of its own already, ${other}, so ${device ?? ''} is left as it is`,
     old &&
       `${old} has Docker's data and the secrets from before the move to the disk. Never move it back; delete it ` +
         'once the machine has rebooted with its disk (docs/guide/data-disk.md#move-a-running-cluster)',

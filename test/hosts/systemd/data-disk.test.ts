@@ -116,7 +116,7 @@ afterAll(async () => {
 });
 
 describe('a move', () => {
-  it('follows a link, keeps and names the old directory, and is not repeated under another name', async () => {
+  it('follows a link, keeps and names the old directory, is not repeated, and does not pass for another disk', async () => {
     const link = '/dev/disk/by-id/virtio-data';
     await machine.run(`mkdir -p /dev/disk/by-id; ln -s ../../sdb ${link}`);
     expect((await plan(link)).steps?.[0]?.title).toContain(`Format ${link} (${disk}, 400.0 MiB, empty)`);
@@ -126,7 +126,7 @@ describe('a move', () => {
     const count = await startCount();
     await machine.run(script);
     expect(await startCount()).toBe(count);
-    expect(await plan('/dev/sdc')).toEqual({ warnings: [expect.stringContaining(disk), expect.any(String)] });
+    await expectRefused(`is mounted from ${disk} already, and is not moved to /dev/sdc`, '/dev/sdc');
   });
 
   it('leaves no old directory if Docker has no image, container or volume', async () => {

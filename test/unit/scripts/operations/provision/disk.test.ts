@@ -30,12 +30,9 @@ describe('the plan for a disk', () => {
     ]);
   });
 
-  it('has no step for a prepared machine, but names its old directory and a disk that stays unused', () => {
-    expect(planDisk('other=/dev/sdc\nold=/var/lib/docker.old\naction=none', disk)).toEqual({
-      warnings: [
-        expect.stringContaining('/dev/sdc, so /dev/sdb is left as it is'),
-        expect.stringContaining('/var/lib/docker.old has'),
-      ],
+  it('has no step for a prepared machine, but names its old directory', () => {
+    expect(planDisk('old=/var/lib/docker.old\naction=none', disk)).toEqual({
+      warnings: [expect.stringContaining('/var/lib/docker.old has')],
     });
   });
 
