@@ -5,6 +5,7 @@
 import { dirname, resolve } from 'node:path';
 import * as z from 'zod';
 import { compareVersions, isVersion, programVersion } from '../base/version.mjs';
+import { firewallSetting } from './settings/firewall.js';
 import { hostsSettings } from './settings/hosts.js';
 import { restoreRequest } from './settings/restore.js';
 import { stateDirectory } from './state-path.js';
@@ -50,6 +51,8 @@ const schema = z.strictObject({
   restore: restoreRequest.optional(),
   /** The machines as last declared. Commands use them when no source of the settings names any. */
   hosts: hostsSettings,
+  /** That setting of a standalone cluster, as last declared. It counts only together with `hosts` of this record. */
+  firewall: firewallSetting,
   /** The ids of machines that were marked lost, and have not been seen empty since. */
   givenUp: z.array(z.int()).readonly().optional(),
 });

@@ -58,6 +58,7 @@ function settingsOf(
     envFile: readEnvFile(root),
     remembered: (prefix) => readRemembered(rememberedSettingsPath(root, prefix)),
     recordedHosts: (prefix) => hosts ?? recordedHosts(recordPath(root, prefix)),
+    recordedFirewall: (prefix) => readRecord(recordPath(root, prefix)).firewall,
     environment,
   });
 }

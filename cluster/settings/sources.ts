@@ -2,6 +2,7 @@
  * Merges the sources of the settings. In rising precedence: the defaults, the context of cdktf.json, .env, the cluster's
  * remembered settings, the environment. Pure; load.ts reads the sources.
  */
+import type { Firewall } from '../firewall.js';
 import type { Hosts } from '../hosts.js';
 import { check, type Given } from './checks.js';
 import { defaultOf, isSetting, settingNames, settingTable, variableOf, type ClusterSettings } from './schema.js';
@@ -22,6 +23,8 @@ export interface SettingsSources {
   readonly remembered?: (prefix: string) => Readonly<Record<string, unknown>>;
   /** Reads the machines that a cluster was last deployed on. They count only if no other source names any. */
   readonly recordedHosts?: (prefix: string) => Hosts | undefined;
+  /** Reads the setting `firewall` of that deploy. It counts only with those machines, and if no other source has it. */
+  readonly recordedFirewall?: (prefix: string) => Firewall | undefined;
   /** The process environment. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
 }
@@ -75,7 +78,8 @@ function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes
 }
 
 /** Remembered settings override every source except the environment. */
-function remember(given: Map<string, Given>, { remembered, recordedHosts }: SettingsSources): void {
+function remember(given: Map<string, Given>, sources: SettingsSources): void {
+  const { remembered, recordedHosts, recordedFirewall } = sources;
   const prefix = given.get('prefix')?.value ?? defaultOf('prefix');
   if (typeof prefix !== 'string' || prefixMistake(prefix) !== undefined) return;
   for (const [key, value] of Object.entries(remembered?.(prefix) ?? {})) {
@@ -84,7 +88,16 @@ function remember(given: Map<string, Given>, { remembered, recordedHosts }: Sett
     if (key === 'protectData' && value === false && given.has(key)) continue;
     given.set(key, { value, written: value, source: `settings.json of cluster ${prefix}` });
   }
-  const hosts = given.has('hosts') ? undefined : recordedHosts?.(prefix);
-  if (hosts !== undefined)
-    given.set('hosts', { value: hosts, written: hosts, source: `cluster.json of cluster ${prefix}` });
+  if (given.has('hosts')) return;
+  const source = `cluster.json of cluster ${prefix}`;
+  const hosts = recordedHosts?.(prefix);
+  if (hosts === undefined) {
+    // a plain `cdktf destroy` of a copy forgets its machines, and leaves its settings.json
+    if (given.get('firewall')?.source.startsWith('settings.json') === true) given.delete('firewall');
+    return;
+  }
+  given.set('hosts', { value: hosts, written: hosts, source });
+  // otherwise a deploy from a shell that lacks both variables would find the machines, and open their ports
+  const firewall = given.has('firewall') ? undefined : recordedFirewall?.(prefix);
+  if (firewall !== undefined) given.set('firewall', { value: firewall, written: firewall, source });
 }

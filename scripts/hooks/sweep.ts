@@ -20,7 +20,7 @@ await main(async () => {
     // a repeated first deploy replaces Guard, too. Machines have no backup volume
     if (!isTearingDown(ancestorTerraform())) return 0;
     await removeUnusedRules(input.prefix, { docker: openDocker(), report: openReport() });
-    changeRecord(input.prefix, { hosts: undefined });
+    changeRecord(input.prefix, { hosts: undefined, firewall: undefined });
     return 0;
   }
   const volume = backupsVolume(input.prefix);

@@ -84,12 +84,12 @@ export function finishFirstDeploy(prefix: string, root = projectDirectory): void
  * stays on record until `settled`, and never comes back: no hook runs when its line is deleted.
  */
 export function recordMachines(
-  { prefix, machines }: Pick<HookCluster, 'prefix' | 'machines'>,
+  { prefix, machines, firewall, ownStack }: Pick<HookCluster, 'prefix' | 'machines' | 'firewall' | 'ownStack'>,
   { settled = false, root = projectDirectory } = {},
 ): void {
   const { hosts: before = {} } = readLocalRecord(prefix, root);
   const kept = machines?.filter((machine) => isActive(machine) || (!settled && machine.id in before));
-  changeRecord(prefix, { hosts: kept && hostsOf(kept) }, root);
+  changeRecord(prefix, { hosts: kept && hostsOf(kept), firewall: ownStack ? undefined : firewall }, root);
 }
 
 /** Whether this checkout has begun a first deploy whose cluster has not formed yet. */

@@ -1,9 +1,14 @@
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { declarationHash, lastingPart } from '../../../cluster/declaration.js';
 import { admissionOf, isSameAdmission, widened } from '../../../cluster/firewall.js';
 import { hookClusterSchema } from '../../../cluster/hook-input.js';
 import { checkSettings } from '../../../cluster/settings/checks.js';
+import { loadSettings } from '../../../cluster/settings/load.js';
 import { parseSettings } from '../../../cluster/settings/sources.js';
+import { recordMachines } from '../../../scripts/state/deploy-record.js';
 import { clusterOn, hostsIn, machinesIn, three, threeMachines } from '../scripts/fake-machines.js';
 
 const hosts = hostsIn(three);
@@ -29,6 +34,26 @@ describe('the setting firewall', () => {
     [{ firewall }, 'that is for the machines of hosts'],
   ])('is refused: %#', (props, message) => {
     expect(() => checkSettings(props, 'code')).toThrow(message);
+  });
+
+  it('comes from the last deploy together with the machines, unless a source has it', () => {
+    const root = mkdtempSync(join(tmpdir(), 'pgraft-firewall-'));
+    onTestFinished(() => {
+      rmSync(root, { recursive: true });
+    });
+    const cluster = { ...clusterOn(threeMachines, { firewall }), prefix: 'pgraft' };
+    recordMachines(cluster, { root });
+    expect(loadSettings(root, {}).firewall).toEqual(firewall);
+    expect(loadSettings(root, { PGRAFT_FIREWALL: 'own' }).firewall).toBe('own');
+    expect(loadSettings(root, { PGRAFT_HOSTS: JSON.stringify(hosts) }).firewall).toBeUndefined();
+    recordMachines({ ...cluster, ownStack: true }, { root });
+    expect(loadSettings(root, {}).firewall).toBeUndefined();
+  });
+
+  it('is remembered for a copy only as long as that has machines', () => {
+    const remembered = () => ({ firewall });
+    expect(parseSettings({ remembered, recordedHosts: () => hosts }).firewall).toEqual(firewall);
+    expect(parseSettings({ remembered }).firewall).toBeUndefined();
   });
 
   it('is stored with the declaration, and replaces no container', () => {
