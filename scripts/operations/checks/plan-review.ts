@@ -22,7 +22,6 @@ import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
 import { readBackups } from '../../status/backups.js';
 import { withDisksOfSilent } from '../../status/disks.js';
-import { recordsIfKnown } from '../../access/server-records.js';
 import { readUnloggedRelations } from '../../access/unlogged-relations.js';
 import { primaryOf } from '../../access/view.js';
 import { changesOf, sentInState, type SentSettings } from '../../plan/changes.js';
@@ -58,7 +57,7 @@ import { objectsAmong } from './stack-state.js';
 import { reviewImages } from '../machines/compare-images.js';
 import { hasUnformedServers } from '../members/unformed.js';
 import { readSentSettings } from '../settings/sent-settings.js';
-import { whyUnreachable } from '../../access/engines.js';
+import { onlyEngines, whyUnreachable } from '../../access/engines.js';
 import { reviewUnmanaged } from './unmanaged-review.js';
 import { checkVersion } from './version-check.js';
 
@@ -258,10 +257,11 @@ async function gather(
     withDocker && situation.kind !== 'absent' ? (await readProtection(prefix, openDocker())).held : undefined;
   const planned = withHolders(withReleases(changesOf(prefix, plan, await sentTo(situation, plan)), situation), held);
   const { restarts, ...findings } = await checkPlan({ ...checked, changes: planned, withDocker });
-  const isOnMachines = withDocker && situation.kind === 'live' && situation.view.machines !== undefined;
-  const changes = await withDeployedFirewall(withRestarts(planned, restarts), async () =>
-    isOnMachines ? recordsIfKnown(await checked.inquiry.look()) : undefined,
-  );
+  const machines = withDocker && situation.kind === 'live' ? situation.view.machines : undefined;
+  // a machine that has just been waited for in vain is not asked again
+  const answering = machines?.filter(({ problem }) => problem === undefined).map(({ id }) => id);
+  const docker = answering && onlyEngines(openDocker(), ({ machine }) => answering.includes(machine?.id ?? 0));
+  const changes = await withDeployedFirewall(withRestarts(planned, restarts), { prefix, plan, docker });
   const found = {
     prefix,
     firstUnfinished,

@@ -21,7 +21,11 @@ export const firewall: Work = {
       return needed && keepsMachines ? admitting(needed, stored?.machines ?? []) : needed;
     });
     const changed = outcomes.filter(({ kind }) => kind === 'changed').map(({ engine }) => engine.name);
-    if (changed.length > 0) report.note(`the firewall's rules are as declared now on ${changed.join(', ')}`);
+    const news =
+      admissionOf(cluster) === undefined
+        ? "warning: firewall names no networks, so the rules that closed the cluster's ports are removed"
+        : "the firewall's rules are as declared now";
+    if (changed.length > 0) report.note(`${news} on ${changed.join(', ')}`);
     const failures: string[] = [];
     for (const outcome of outcomes) {
       if (outcome.problem === undefined) continue;

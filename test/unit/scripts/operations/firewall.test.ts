@@ -167,6 +167,7 @@ describe('at the end of a deploy', () => {
     expect(machines.requests).toEqual([]);
     await machines.step('version');
     expect(machines.writes).toEqual(['remove 1', 'remove 2', 'remove 3']);
+    expect(machines.notes).toEqual([expect.stringMatching(/^warning: .* are removed on machine 1/)]);
   });
 
   it.each(['silent', 'read-only'] as const)('a %s machine fails the hook, and start only warns', async (fault) => {

@@ -1,8 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import type { Firewall } from '../../../../cluster/firewall.js';
+import { admissionOf, type Firewall } from '../../../../cluster/firewall.js';
 import { withLive, type Live } from '../../../../scripts/access/open.js';
-import type { RecordKind } from '../../../../scripts/access/server-records.js';
 import { readClients } from '../../../../scripts/catalog/follow-up.js';
 import { withDeployedFirewall } from '../../../../scripts/operations/checks/deployed-firewall.js';
 import { checkFirewallClients } from '../../../../scripts/operations/checks/firewall-clients.js';
@@ -12,7 +11,8 @@ import { reviewMarkdown } from '../../../../scripts/plan/markdown.js';
 import { review } from '../../../../scripts/plan/review.js';
 import type { ReviewInput } from '../../../../scripts/plan/situation.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
-import { dockerOver, machinesIn, three, threeMachines, viewOn } from '../fake-machines.js';
+import { shownFirewall } from '../fake-firewall.js';
+import { clusterOn, dockerOver, machinesIn, three, threeMachines, viewOn } from '../fake-machines.js';
 import { deployed, planOf, type Drift, type World } from './worlds.js';
 
 vi.mock('../../../../scripts/access/open.js', { spy: true });
@@ -81,13 +81,18 @@ describe('the review of the setting firewall', () => {
     },
   );
 
-  it('learns from the servers that the networks are removed, if a failed deploy has left none in the state', async () => {
-    const input = inputOf({ firewall: office }, {}, { gone: ['terraform_data.version'] });
-    const get = <T>({ schema }: RecordKind<T>) => schema.parse({ cluster: { firewall: office, later: true } });
-    const changes = await withDeployedFirewall(input.changes, async () => Promise.resolve({ get }));
-    const opening: unknown = expect.stringContaining('everybody gains access');
-    expect(review(input).cares).not.toContainEqual(opening);
-    expect(review({ ...input, changes }).cares).toContainEqual(opening);
+  it.each<[string, Partial<World>, Partial<World>, Drift, boolean]>([
+    ['a failed deploy', { firewall: office }, {}, { gone: ['terraform_data.version'] }, true],
+    ['provision', {}, { nodes: 4 }, {}, true],
+    ['provision, and a plan that leaves them', {}, {}, {}, false],
+  ])('asks the machines for rules that the state lacks, after %s', async (_, before, after, drift, opens) => {
+    const input = inputOf(before, after, drift);
+    const plan = readPlan(planOf({ ...deployed, ...before }, { ...deployed, ...after }, drift));
+    const rules = admissionOf(clusterOn(threeMachines, { firewall: office }));
+    const docker = dockerOver(threeMachines, ({ id }) => shownFirewall(id === 2 ? rules : undefined));
+    const changes = await withDeployedFirewall(input.changes, { prefix: 'pgraft', plan, docker });
+    const warns = (given: ReviewInput) => review(given).cares.some((one) => one.includes('everybody gains access'));
+    expect([warns(input), warns({ ...input, changes })]).toEqual([false, opens]);
   });
 
   it('names the machines that come and go', () => {
