@@ -98,6 +98,13 @@ export async function removeRules(engine: Engine, prefix: string): Promise<void>
     throw new UserError(failure(engine, 'removed', printed));
 }
 
+/** The addresses from which the machine connects to those of `targets` that are not its own; empty if it lacks the program `ip`. */
+export async function sourcesTowards(engine: Engine, targets: readonly string[]): Promise<string[]> {
+  const routes = targets.map((target) => `ip route get ${singleQuoted(target)} 2>/dev/null; `).join('');
+  const text = await engine.shell(`PATH=$PATH:/usr/sbin:/sbin; ${routes}true`);
+  return [...new Set([...text.matchAll(/^[\d.]+ .* src ([\d.]+)/gm)].map(([, address = '']) => address))];
+}
+
 /** A script that prints `absent`, or the program's output and status. sudo may report each refused call to an administrator. */
 function call(verb: string, prefix: string, { input = '', ifAbsent = '' } = {}): string {
   return `if [ -e ${program} ]; then

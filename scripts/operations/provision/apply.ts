@@ -12,6 +12,7 @@ import { openProgress } from '../../lib/progress.js';
 import { openReport, progressReport, type Report } from '../../lib/report.js';
 import { readWholeCluster } from '../../status/standby-records.js';
 import { changeCluster } from '../entry/change-cluster.js';
+import { findOtherSources } from '../firewall/other-sources.js';
 import { remainingServers } from '../leader/maintain-plan.js';
 import { maintain, maintainedSentence } from '../leader/maintain.js';
 import { settle } from '../shared/settle.js';
@@ -74,8 +75,10 @@ async function onEach(
 }
 
 async function setMissingRules(prefix: string, plans: readonly MachinePlan[]): Promise<void> {
-  await changeCluster('provision', commandName('provision'), async ({ docker }) =>
-    onEach(plans, async ({ machine, rules }, report) => {
+  await changeCluster('provision', commandName('provision'), async ({ docker }) => {
+    const obstacles = await findOtherSources(docker);
+    if (obstacles.length > 0) throw new UserError(`no firewall rules were set: ${obstacles.join('\n       ')}`);
+    await onEach(plans, async ({ machine, rules }, report) => {
       if (rules === undefined) return;
       const engine = docker.engineOf(containerName(prefix, machine.id));
       await report.step(`machine ${machine.id}: ${rulesTitle(rules)}`, async () => {
@@ -83,8 +86,8 @@ async function setMissingRules(prefix: string, plans: readonly MachinePlan[]): P
         const state = await readFirewall(engine, prefix);
         if (state.kind !== 'installed' || !state.isInForce) await setRules(engine, prefix, rules);
       });
-    }),
-  );
+    });
+  });
 }
 
 async function awaitHealth(): Promise<void> {

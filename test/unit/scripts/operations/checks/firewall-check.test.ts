@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { admissionOf } from '../../../../../cluster/firewall.js';
 import type { HookCluster } from '../../../../../cluster/hook-input.js';
 import type { Marker } from '../../../../../cluster/marker.js';
 import { restoreRequest } from '../../../../../cluster/settings/restore.js';
@@ -10,6 +11,7 @@ import { openDocker, type Docker } from '../../../../../scripts/access/docker.js
 import { rules } from '../../../../../scripts/operations/checks/rules.js';
 import { walkRules, walkWithoutDocker } from '../../../../../scripts/operations/checks/walk-rules.js';
 import { changeRecord } from '../../../../../scripts/state/deploy-record.js';
+import { shownFirewall } from '../../fake-firewall.js';
 import { clusterOn, dockerOver, machinesIn, prefix, three, threeMachines } from '../../fake-machines.js';
 import { idleEngines } from '../../fakes.js';
 import { pendingDeploy } from './pending.js';
@@ -25,24 +27,31 @@ const answers = {
   running: 'watched=yes\nstatus=0\n',
   stopped: 'watched=no\nstatus=0\n',
   absent: 'absent\n',
+  withRules: shownFirewall(admissionOf(closed)),
   unreadable: 'sudo: a password is required\nstatus=1\n',
 };
 
 interface Found {
   readonly volumes?: string[];
   readonly marker?: Marker;
+  /** What machine 3 prints for `ip route get`. */
+  readonly routes?: string;
+  /** The firewall of the machines 1 and 2. */
+  readonly others?: keyof typeof answers;
 }
 
-/** @param third the firewall of machine 3; it runs on the others */
-async function findingsOf(cluster: HookCluster, third: keyof typeof answers, { volumes = [], marker }: Found = {}) {
+/** @param third the firewall of machine 3 */
+async function findingsOf(cluster: HookCluster, third: keyof typeof answers, found: Found = {}) {
+  const { volumes = [], marker, routes = '', others = 'running' } = found;
   const observed: Docker = {
     ...openDocker(idleEngines),
     objects: async () => Promise.resolve({ containers: [], volumes, networks: [] }),
   };
   const deploy = await pendingDeploy({ cluster, docker: observed, marker: async () => Promise.resolve(marker) });
-  const docker = dockerOver(cluster.machines ?? [], ({ id }, command) =>
-    command.startsWith('sh ') ? answers[id === 3 ? third : 'running'] : '',
-  );
+  const docker = dockerOver(cluster.machines ?? [], ({ id }, command) => {
+    if (command.includes('ip route get')) return id === 3 ? routes : '';
+    return command.startsWith('sh ') ? answers[id === 3 ? third : others] : '';
+  });
   return walkRules(own, { ...deploy, docker });
 }
 
@@ -112,6 +121,24 @@ describe('a deploy is only warned', () => {
   it.each(['leaving', 'lost'] as const)('and not of a machine that is %s', async (state) => {
     const cluster = clusterOn(machinesIn({ ...three, 3: state }), { firewall });
     expect(await findingsOf(cluster, 'absent', { marker: formed })).toMatchObject(nothing);
+  });
+});
+
+describe('a machine that connects from another address than its own', () => {
+  const from = (source: string) => ({
+    marker: formed,
+    routes: `192.0.2.1 dev eth0 src ${source} uid 0 \n    cache \nlocal 192.0.2.3 dev lo src 127.0.0.1 uid 0 \n`,
+  });
+
+  it('keeps a deploy from setting the first rules, which would cut it off', async () => {
+    expect(await findingsOf(closed, 'running', from('192.0.2.3'))).toMatchObject(nothing);
+    expect(await findingsOf(closed, 'running', from('192.0.2.77'))).toMatchObject(
+      only('refusals', /^machine 3 .* from 192.0.2.77, .* only its address 192.0.2.3/),
+    );
+  });
+
+  it.each(['absent', 'withRules'] as const)('stops no deploy if each firewall is %s', async (others) => {
+    expect((await findingsOf(closed, others, { ...from('192.0.2.77'), others })).refusals).toEqual([]);
   });
 });
 
