@@ -34,9 +34,9 @@ type Answer = Target & { readonly answer: 'open' | 'failed' | 'silent' };
 const prober = `
   const round = () => JSON.parse(process.argv[1]).forEach((target) => {
     const socket = require('node:net').connect({ ...target, timeout: 3000 });
-    const end = (answer) => socket.destroyed && answer !== 'failed' || (socket.destroy(), console.log(JSON.stringify({ ...target, answer })));
-    socket.on('connect', () => end('open')).on('error', () => end('failed'));
-    socket.on('timeout', () => setImmediate(end, 'silent'));
+    const tell = (answer) => (socket.destroy(), console.log(JSON.stringify({ ...target, answer })));
+    socket.on('connect', () => tell('open')).on('error', () => tell('failed'));
+    socket.on('timeout', () => setImmediate(() => socket.destroyed || tell('silent')));
   });
   const timer = setInterval(round, 250);
   process.stdin.on('end', () => clearInterval(timer)).resume();

@@ -39,6 +39,12 @@ async function expectRulesOf(prefixes: readonly string[]): Promise<void> {
   expect(await site.onEach(rulesOn)).toEqual(site.machines.map(() => ({ tables: prefixes, files: prefixes })));
 }
 
+/** At no moment of `work` does one of the ports take a connection of the outsider. */
+async function expectClosedDuring(ports: readonly number[], work: () => Promise<unknown>): Promise<void> {
+  const answers = await answersOf(site.rig, targetsOn(site.machines, ports, outsider), work);
+  expect(answers.filter(({ answer }) => answer === 'open')).toEqual([]);
+}
+
 async function expectMissingDiskNamed(machine: Machine, effect: string): Promise<void> {
   const { status, output } = await site.reader.status();
   expect(problemsIn(output)).toContain(`${noDisk(machine)}, so ${effect}`);
@@ -87,9 +93,10 @@ describe('the first path', () => {
   });
 
   it("deploys with Terraform's state in the bucket, and admits only the clients' network", async () => {
-    const output = await site.reader.type(site.filledIn(deploy));
+    let output = '';
+    await expectClosedDuring(clusterPorts, async () => (output = await site.reader.type(site.filledIn(deploy))));
     expect(output).toContain('the image is copied to machine 2, 3');
-    expect(output).toContain('Cluster is healthy: 3 of 3');
+    expect(output).toContain('the first call of the heartbeat has arrived');
     expect(await site.reader.type(connect)).toContain('(1 row)');
     await site.expectFirewalls();
     expect(site.reader.main).toContain("'terraform.backend.s3.use_lockfile', true");
@@ -246,19 +253,16 @@ describe('the firewall of the cluster and of a copy', () => {
   const ports = [...clusterPorts, ...copyPorts];
 
   it('is in force when the copy has been restored', async () => {
-    const restore = async () => site.reader.type(`${program} restore --to latest --as ${copy}`);
-    const answers = await answersOf(site.rig, targetsOn(site.machines, copyPorts, outsider), restore);
-    expect(answers.filter(({ answer }) => answer === 'open')).toEqual([]);
+    await expectClosedDuring(copyPorts, async () => site.reader.type(`${program} restore --to latest --as ${copy}`));
     await site.expectFirewalls(ports);
     await expectRulesOf([copy, prefix]);
   });
 
   it('is loaded before Docker starts, in a reboot of all machines that needs no command', async () => {
-    const answers = await answersOf(site.rig, targetsOn(site.machines, ports, outsider), async () => {
+    await expectClosedDuring(ports, async () => {
       await Machine.reboot(site.machines);
       await site.expectWhole();
     });
-    expect(answers.filter(({ answer }) => answer === 'open')).toEqual([]);
     await site.expectFirewalls(ports);
     // nftables numbers its tables in the order in which they were made, and Docker makes `ip nat` when it starts
     for (const ruleset of await site.onEach(async (machine) => machine.run('nft --handle list ruleset 2>/dev/null'))) {

@@ -14,6 +14,8 @@ import type { Machine } from './machine.js';
 /** Milliseconds for one block. The first deploy may compile the images. */
 export const blockDeadline = 25 * 60_000;
 
+const spinner = /^[\u2800-\u28ff]/;
+
 export const program = 'npx --no-install pgraft-cluster';
 
 /** It has the operator's address. */
@@ -90,7 +92,8 @@ export class Reader {
         terminal.type('y\n');
       }
       const status = await terminal.end(blockDeadline);
-      return outputOf(script, { status, output: stripVTControlCharacters(terminal.output()).replaceAll('\r\n', '\n') });
+      const lines = stripVTControlCharacters(terminal.output()).split(/[\r\n]+/);
+      return outputOf(script, { status, output: lines.filter((line) => !spinner.test(line)).join('\n') });
     } finally {
       terminal.close();
     }
