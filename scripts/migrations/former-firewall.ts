@@ -23,6 +23,8 @@ export interface FormerFirewall {
   readonly loaded: string;
   /** The other files of nftables that name the table. */
   readonly elsewhere: readonly string[];
+  /** A file of nftables includes ours, and would load none of its own rules without it. */
+  readonly isIncluded: boolean;
   /** The TCP ports that something listens on, other than at a loopback address. */
   readonly listening: readonly number[];
 }
@@ -31,6 +33,7 @@ export interface FormerFirewall {
 export const formerFirewallProbe = `echo "file $(base64 --wrap 0 ${file})"
   echo "loaded $(nft list table inet pgraft | base64 --wrap 0)"
   grep -rlE '^[^#]*inet[[:space:]]+pgraft([[:space:]{;]|$)' /etc/nftables* | sed 's/^/elsewhere /'
+  grep -rlE '^[^#]*include.*pgraft\\.nft' /etc/nftables* | sed 's/^/includer /'
   ss --no-header --listening --tcp --numeric | awk '$4 !~ /^(127\\.|\\[::1\\])/ { sub(/.*:/, "", $4); print "listening", $4 }'`;
 
 export function formerFirewallIn(lines: readonly string[]): FormerFirewall {
@@ -41,6 +44,7 @@ export function formerFirewallIn(lines: readonly string[]): FormerFirewall {
     file: decoded('file'),
     loaded: decoded('loaded'),
     elsewhere: values('elsewhere'),
+    isIncluded: values('includer').length > 0,
     listening: values('listening').map(Number),
   };
 }
@@ -83,7 +87,7 @@ export function planRetirement(former: FormerFirewall, { admission, clusters }: 
   if (reason !== undefined)
     return { losses, obstacle: `the table inet pgraft of 0.4.0's guide stays, because ${reason}` };
   const hasRules = rest.some(({ text }) => !/^($|define |flush ruleset$)/.test(text));
-  const kept = hasRules ? rest.map(({ source }) => source).join('') : undefined;
+  const kept = hasRules || former.isIncluded ? rest.map(({ source }) => source).join('') : undefined;
   return {
     losses,
     retirement: retirementOf(
@@ -157,7 +161,7 @@ function whyKept(
 /**
  * The kernel's table goes last, so that the next run finds what an interrupted one has left.
  *
- * @param kept the file's new text; undefined if it has no other rules
+ * @param kept the file's new text; undefined if the file can go
  * @param prefixes the clusters whose rules take over
  */
 function retirementOf(text: string, kept: string | undefined, prefixes: readonly string[]) {
@@ -168,7 +172,7 @@ function retirementOf(text: string, kept: string | undefined, prefixes: readonly
         rm -f /etc/systemd/system/${unit} ${file}
         systemctl daemon-reload`
       : `cp --preserve ${file} ${file}.new
-        base64 --decode <<<${Buffer.from(kept, 'latin1').toString('base64')} >${file}.new
+        base64 --decode <<<'${Buffer.from(kept, 'latin1').toString('base64')}' >${file}.new
         ! nft --check --file ${file} 2>/dev/null || nft --check --file ${file}.new
         sync ${file}.new
         mv ${file}.new ${file}`;

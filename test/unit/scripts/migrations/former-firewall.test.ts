@@ -1,7 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Admission } from '../../../../cluster/firewall.js';
-import { planRetirement, type FormerFirewall } from '../../../../scripts/migrations/former-firewall.js';
+import {
+  formerFirewallIn,
+  planRetirement,
+  type FormerFirewall,
+} from '../../../../scripts/migrations/former-firewall.js';
 import { statementsOf } from '../../../../scripts/migrations/nft-statements.js';
 
 const guide = `table inet pgraft
@@ -26,11 +30,11 @@ const admission: Admission = {
 
 function plan(former: Partial<FormerFirewall>, others: Readonly<Record<string, Admission | undefined>> = {}) {
   const clusters = new Map(Object.entries({ shop: admission, ...others }));
-  return planRetirement({ file: '', loaded: '', elsewhere: [], listening: [], ...former }, { admission, clusters });
+  return planRetirement({ ...formerFirewallIn([]), ...former }, { admission, clusters });
 }
 
 function keptOf(file: string): string | undefined {
-  const written = /<<<(\S*) /.exec(plan({ file }).retirement?.script ?? '')?.[1];
+  const written = /<<<'(\S*)' /.exec(plan({ file }).retirement?.script ?? '')?.[1];
   return written && Buffer.from(written, 'base64').toString('latin1');
 }
 
@@ -39,6 +43,12 @@ describe("the table of 0.4.0's guide", () => {
     const { retirement, losses, obstacle } = plan({ file: `# ours\nflush ruleset\n${guide}` });
     expect(retirement?.title).toContain('with /etc/pgraft.nft and pgraft-firewall.service');
     expect([losses, obstacle]).toEqual([[], undefined]);
+  });
+
+  it('leaves an empty file if the configuration of nftables.service includes that', () => {
+    const { retirement } = plan({ ...formerFirewallIn(['includer /etc/nftables.conf']), file: guide });
+    expect(retirement?.script).toContain("<<<'' >/etc/pgraft.nft.new");
+    expect(retirement?.script).not.toContain('rm -f');
   });
 
   it('is found in the kernel alone, and in a file on one line', () => {
