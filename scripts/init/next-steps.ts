@@ -73,7 +73,10 @@ function stepsOf(project: Project, { manager, hasNewPackages, hasKey, isPackageO
     ...(backend?.kind === 's3' ? ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'] : []),
     ...(heartbeat ? [variableFor(name)] : []),
   ];
-  const deploy = [...variables.map((variable) => `${variable}=…`), installedProgram, 'deploy'].join(' ');
+  // every later deploy needs the backend's variables too
+  const exported = variables.length === 0 ? [] : [`export ${variables.map((variable) => `${variable}=…`).join(' ')}`];
+  // a drill needs a standby to take over, and a majority while it takes one server away
+  const hasDrill = hosts === undefined || hosts.length >= 3;
   return [
     hasNewPackages && ['Install the packages that were added to package.json:', `${manager} install`],
     hosts !== undefined && [
@@ -93,7 +96,7 @@ function stepsOf(project: Project, { manager, hasNewPackages, hasKey, isPackageO
     hasKey && [
       `Copy ${keyFile} to a safe place, and overwrite no older key there. Git ignores it, and you need it to recover from the loss of all servers.`,
     ],
-    ci === undefined && ['Create the cluster:', deploy],
+    ci === undefined && ['Create the cluster:', ...exported, `${installedProgram} deploy`],
     ci !== undefined &&
       isPackageOutside && [
         "Copy the package's .tgz file into this directory and install it from there, so that CI has it.",
@@ -106,9 +109,8 @@ function stepsOf(project: Project, { manager, hasNewPackages, hasKey, isPackageO
     ],
     ci !== undefined && ['Give the workflow its secrets. See docs/guide/team.md#2-give-the-secrets-to-main-alone.'],
     ci !== undefined && ['Commit the files, and push them to the branch main. The workflow then creates the cluster.'],
-    ['Look at its status:', `${installedProgram} status`],
-    // a drill needs a standby to take over, and a majority while it takes one server away
-    (hosts === undefined || hosts.length >= 3) && [
+    (ci !== undefined || !hasDrill) && ['Look at its status:', `${installedProgram} status`],
+    hasDrill && [
       'Before real data goes in, see that the cluster survives faults:',
       `${installedProgram} drill --faults${hosts === undefined ? '' : ' --reboot'}`,
     ],

@@ -483,10 +483,10 @@ describe('the next steps', () => {
   it('lead from the buckets and the check to a deploy with all its variables, and end with the drill', async () => {
     const printed = await init({ ...withBucket, backend: 's3://states', heartbeat: 'yes' });
     expect(printed).toMatch(/Create the bucket shop [^]*Create the bucket states [^]*Create a check/);
-    expect(printed.match(/(?<=^ +)\S.*pgraft-cluster.*/gm)).toEqual([
+    expect(printed.match(/(?<=^ +)(export|npx) .*/gm)).toEqual([
       'npx --no-install pgraft-cluster provision',
-      'PGRAFT_S3_KEY=… PGRAFT_S3_SECRET=… AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=… SHOP_HEARTBEAT_URL=… npx --no-install pgraft-cluster deploy',
-      'npx --no-install pgraft-cluster status',
+      'export PGRAFT_S3_KEY=… PGRAFT_S3_SECRET=… AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=… SHOP_HEARTBEAT_URL=…',
+      'npx --no-install pgraft-cluster deploy',
       'npx --no-install pgraft-cluster drill --faults --reboot',
     ]);
   });
