@@ -3,6 +3,7 @@ import { commandName } from '../../../base/commands.mjs';
 import { machineName, type Machine } from '../../../cluster/hosts.js';
 import { containerName } from '../../../cluster/topology.js';
 import { readFirewall, setRules } from '../../access/firewall.js';
+import type { Live } from '../../access/open.js';
 import { openWatch } from '../../access/read.js';
 import { changeAsRoot } from '../../access/root-shell.js';
 import { tunnelTo } from '../../access/ssh-tunnel.js';
@@ -11,7 +12,7 @@ import { isRefusal, unlessRefusal, UserError } from '../../lib/errors.js';
 import { openProgress } from '../../lib/progress.js';
 import { openReport, progressReport, type Report } from '../../lib/report.js';
 import { readWholeCluster } from '../../status/standby-records.js';
-import { changeCluster } from '../entry/change-cluster.js';
+import { changeCluster, type ChangeTools } from '../entry/change-cluster.js';
 import { findOtherSources } from '../firewall/other-sources.js';
 import { remainingServers } from '../leader/maintain-plan.js';
 import { maintain, maintainedSentence } from '../leader/maintain.js';
@@ -74,8 +75,21 @@ async function onEach(
     throw new UserError([...problems, 'Remove the cause, and run this command again to finish.'].join('\n       '));
 }
 
+/** A Ctrl-C that `work` has not noticed, or that comes while the lock is released, ends the command too. */
+async function underLock<T>(
+  command: 'provision' | 'maintain',
+  work: (live: Live, tools: ChangeTools) => Promise<T>,
+): Promise<T> {
+  const { result, end } = await changeCluster(command, commandName('provision'), async (live, tools) => ({
+    result: await work(live, tools),
+    end: tools.cancellation.end,
+  }));
+  end.throwIfAborted();
+  return result;
+}
+
 async function setMissingRules(prefix: string, plans: readonly MachinePlan[]): Promise<void> {
-  await changeCluster('provision', commandName('provision'), async ({ docker }) => {
+  await underLock('provision', async ({ docker }) => {
     const obstacles = await findOtherSources(docker);
     if (obstacles.length > 0) throw new UserError(`no firewall rules were set: ${obstacles.join('\n       ')}`);
     await onEach(plans, async ({ machine, rules }, report) => {
@@ -91,7 +105,7 @@ async function setMissingRules(prefix: string, plans: readonly MachinePlan[]): P
 }
 
 async function awaitHealth(): Promise<void> {
-  await changeCluster('maintain', commandName('provision'), async (live, { report, cancellation }) =>
+  await underLock('maintain', async (live, { report, cancellation }) =>
     report.step('The cluster is healthy again', async (progress) =>
       settle(openWatch(live, live.clock), stoppableClock(live.clock, cancellation.end), progress),
     ),
@@ -100,7 +114,7 @@ async function awaitHealth(): Promise<void> {
 
 /** It takes the lock for each machine, because a stop of Docker ends the lock's part there. @returns the plans that are left */
 async function maintainNext(prefix: string, plans: readonly MachinePlan[]): Promise<MachinePlan[]> {
-  return changeCluster('maintain', commandName('provision'), async (live, tools) => {
+  return underLock('maintain', async (live, tools) => {
     const view = await readWholeCluster(live);
     const [plan] = remainingServers(view, []).flatMap(({ id }) => plans.filter(({ machine }) => machine.id === id));
     if (plan === undefined) {

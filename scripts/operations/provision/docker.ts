@@ -45,8 +45,8 @@ export function stopRecord(prefix: string) {
     }),
     end: (server: string): Step => ({
       title: `Start ${server}, which provision has stopped`,
-      script: `[[ -z $(${localDocker} ps --all --quiet --filter ${singleQuoted(`name=^/?${server}$`)}) ]] ||
-          ${localDocker} start ${singleQuoted(server)}
+      script: `found=$(${localDocker} ps --all --quiet --filter ${singleQuoted(`name=^/?${server}$`)})
+        [[ -z $found ]] || ${localDocker} start ${singleQuoted(server)}
         ${endWork(work)}`,
     }),
   };

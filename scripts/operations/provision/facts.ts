@@ -155,6 +155,10 @@ export function unitOf({ units }: Facts, name: string): Unit {
   return units.get(name) ?? { enabled: 'not-found', active: 'inactive' };
 }
 
+export function hasCluster({ containers = [] }: Facts, prefix: string): boolean {
+  return containers.some(({ cluster }) => cluster === prefix);
+}
+
 /** Of all clusters. */
 export function runningServers({ containers = [] }: Facts): ClusterContainer[] {
   return containers.filter(({ isServer, isRunning }) => isServer && isRunning);

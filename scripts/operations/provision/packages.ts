@@ -28,7 +28,8 @@ export function planPackages(facts: Facts, wanted: readonly string[]): Decision 
     ...(has.has('docker') ? [] : [client]),
     ...[engine, client].filter(isUnfinished),
     ...wanted,
-    ...(pending.get(work)?.match(/\S+/g) ?? []),
+    // since a failed run, the user may have installed a Docker that conflicts with the one that it has tried
+    ...(pending.get(work)?.match(/\S+/g) ?? []).filter((name) => !name.startsWith('docker')),
   ];
   const missing = [...new Set(names)].filter((name) => !isInstalled(name));
   if (missing.length === 0 && !pending.has(work)) return {};

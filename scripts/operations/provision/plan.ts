@@ -7,7 +7,7 @@ import { loginCommand } from '../../access/ssh-command.js';
 import { planRetirement, type Retirement } from '../../migrations/former-firewall.js';
 import { planDisk } from './disk.js';
 import { planAccess, planService, sparingServers, stopRecord } from './docker.js';
-import { runningServers, type Facts } from './facts.js';
+import { hasCluster, runningServers, type Facts } from './facts.js';
 import { planFirewall, ufwWarning } from './firewall.js';
 import { planPackages } from './packages.js';
 import type { Decision, Step } from './step.js';
@@ -49,7 +49,8 @@ export function planMachine(seen: Seen, wanted: Wanted, all: readonly Seen[] = [
   const { facts, device } = seen;
   const { prefix, admission } = wanted;
   const unfit = whyUnfit(seen);
-  if (unfit !== undefined) return { ...seen, steps: [], inTurn: [], refusals: [unfit], undone: [], warnings: [] };
+  // it must not keep a new machine from being prepared
+  if (unfit !== undefined) return { ...seen, steps: [], inTurn: [], refusals: [], undone: [unfit], warnings: [] };
 
   const disk = planDisk(facts.disk, device);
   // a machine that has the program keeps it up to date for its other clusters
@@ -65,8 +66,10 @@ export function planMachine(seen: Seen, wanted: Wanted, all: readonly Seen[] = [
   const steps = parts.flatMap((part) => part.steps ?? []).map((step) => sparingServers(step, facts, prefix));
   const firstStop = runningServers(facts).length > 0 ? steps.findIndex((step) => step.stopsDocker) : -1;
   const inTurn = firstStop < 0 ? [] : steps.splice(firstStop);
+  const reason = inTurn.length === 0 ? undefined : whyOthersForbid(facts, prefix, all);
   const stopped = stopRecord(prefix).in(facts);
-  if (stopped !== undefined && inTurn.length === 0) steps.push(stopRecord(prefix).end(stopped));
+  if (stopped !== undefined && (inTurn.length === 0 || reason !== undefined))
+    steps.push(stopRecord(prefix).end(stopped));
 
   const { rules, retirement, obstacle, losses = [] } = planRules(facts, wanted);
   const isIdle = steps.length + inTurn.length === 0;
@@ -85,7 +88,6 @@ export function planMachine(seen: Seen, wanted: Wanted, all: readonly Seen[] = [
       ...(facts.isClockSynchronized ? [] : [unsynchronized]),
     ],
   };
-  const reason = inTurn.length === 0 ? undefined : whyOthersForbid(facts, prefix, all);
   return reason === undefined ? plan : withoutStop(plan, reason);
 }
 
@@ -110,8 +112,8 @@ function planRules(facts: Facts, { prefix, admission }: Wanted): Retirement & Pi
   const { containers } = facts;
   if (admission.networks.length === 0 || containers === undefined) return {};
   const own = facts.rules.get(prefix);
-  const hasCluster = containers.some(({ cluster }) => cluster === prefix);
-  const rules = hasCluster && own?.isInForce !== true ? (own?.admission ?? admission) : undefined;
+  const isHere = hasCluster(facts, prefix);
+  const rules = isHere && own?.isInForce !== true ? (own?.admission ?? admission) : undefined;
   const others = [...new Set(containers.map(({ cluster }) => cluster))].filter((cluster) => cluster !== prefix);
   const inForce = (cluster: string) => {
     const state = facts.rules.get(cluster);
@@ -120,7 +122,7 @@ function planRules(facts: Facts, { prefix, admission }: Wanted): Retirement & Pi
   const retiring = planRetirement(facts.former, {
     admission,
     clusters: new Map([
-      ...(hasCluster ? [[prefix, rules ?? inForce(prefix)] as const] : []),
+      ...(isHere ? [[prefix, rules ?? inForce(prefix)] as const] : []),
       ...others.map((cluster) => [cluster, inForce(cluster)] as const),
     ]),
   });

@@ -60,8 +60,10 @@ function named(plans: readonly MachinePlan[], linesOf: (plan: MachinePlan) => re
 }
 
 function problemsOf({ plans, unreachable }: Survey): string[] {
-  const lost = "If it is gone for good, mark it with state: 'lost' in hosts";
-  return [...named(plans, (plan) => plan.undone), ...unreachable.map((problem) => `${problem}. ${lost}`)];
+  // a machine that refuses a key, or whose own key is unknown, is alive
+  const isSilent = unreachable.some((problem) => problem.includes(' does not answer: '));
+  const lost = isSilent ? ["if a machine is gone for good, mark it with state: 'lost' in hosts"] : [];
+  return [...named(plans, (plan) => plan.undone), ...unreachable, ...lost];
 }
 
 function expectComplete(found: Survey, hasChanged: boolean): void {
@@ -73,7 +75,8 @@ function expectComplete(found: Survey, hasChanged: boolean): void {
 
 function planText(plan: MachinePlan): string {
   const lines = titlesOf(plan).map((title) => `  - ${terminalLine(title)}`);
-  if (lines.length === 0) return `${machineName(plan.machine)}: nothing to do`;
+  if (lines.length === 0)
+    return `${machineName(plan.machine)}: ${plan.undone.length > 0 ? 'not ready, and left as it is' : 'nothing to do'}`;
   const servers = runningServers(plan.facts).map(({ name }) => name);
   if (plan.inTurn.length > 0)
     lines.push(`  This stops ${servers.join(', ')} and all other containers there, on one machine at a time.`);

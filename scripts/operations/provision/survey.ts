@@ -15,7 +15,7 @@ import { caught, unlessRefusal } from '../../lib/errors.js';
 import { readWholeCluster } from '../../status/standby-records.js';
 import { whyNeeded } from '../leader/maintain-plan.js';
 import { stopRecord } from './docker.js';
-import { readFacts } from './facts.js';
+import { hasCluster, readFacts } from './facts.js';
 import { planMachine, withoutStop, type MachinePlan, type Seen, type Wanted } from './plan.js';
 
 export interface Request {
@@ -44,17 +44,13 @@ export async function survey(
     }),
   );
   const seen = looks.filter((look) => typeof look !== 'string');
-  const lacksRules = (one: Seen) => hasCluster(one, prefix) && one.facts.rules.get(prefix)?.isInForce !== true;
+  const lacksRules = (one: Seen) => hasCluster(one.facts, prefix) && one.facts.rules.get(prefix)?.isInForce !== true;
   const wanted = wantedBy(settings, seen.some(lacksRules) ? await deployedCluster(prefix) : undefined);
   const plans = seen.map((one) => planMachine(one, wanted, seen));
   return {
     plans: await underMaintenance(prefix, plans),
     unreachable: looks.filter((look) => typeof look === 'string'),
   };
-}
-
-function hasCluster({ facts: { containers = [] } }: Seen, prefix: string): boolean {
-  return containers.some(({ cluster }) => cluster === prefix);
 }
 
 async function deployedCluster(prefix: string): Promise<HookCluster | undefined> {
@@ -78,14 +74,14 @@ export function wantedBy(settings: ClusterSettings, deployed?: Parameters<typeof
 async function underMaintenance(prefix: string, plans: readonly MachinePlan[]): Promise<readonly MachinePlan[]> {
   // then the first steps make the cluster healthy, or let this user see it
   const isPremature = (plan: MachinePlan) =>
-    stopRecord(prefix).in(plan.facts) !== undefined || (hasCluster(plan, prefix) && !plan.facts.isInGroup);
-  if (!plans.some((plan) => plan.inTurn.length > 0 && hasCluster(plan, prefix)) || plans.some(isPremature))
+    stopRecord(prefix).in(plan.facts) !== undefined || (hasCluster(plan.facts, prefix) && !plan.facts.isInGroup);
+  if (!plans.some((plan) => plan.inTurn.length > 0 && hasCluster(plan.facts, prefix)) || plans.some(isPremature))
     return plans;
   const whole = await withLive({ prefix }, readWholeCluster);
   // a new machine without Docker looks like a server that does not answer
   const isNew = (id: number) =>
     !whole.members.some((member) => member.id === id) &&
-    plans.some((plan) => plan.machine.id === id && !hasCluster(plan, prefix));
+    plans.some((plan) => plan.machine.id === id && !hasCluster(plan.facts, prefix));
   const view = { ...whole, nodes: whole.nodes.filter(({ id }) => !isNew(id)) };
   return plans.map((plan) => {
     const node = findNode(view, plan.machine.id);

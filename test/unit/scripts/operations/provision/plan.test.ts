@@ -80,6 +80,11 @@ describe('the plan for a machine', () => {
     ['another distribution', ['system fedora Fedora 42', ...bare], /Fedora 42.*needs Docker Engine/],
     ['no systemd', without(bare, 'has systemd'), /does not run systemd/],
     ['no sudo', without(bare, 'has root'), /deploy ALL=\(ALL\) NOPASSWD/],
+  ])('leaves one with %s alone, and does not stop the others', (_, lines, text) => {
+    expect(plan(lines)).toMatchObject({ steps: [], refusals: [], undone: [expect.stringMatching(text)] });
+  });
+
+  it.each([
     ['a snap', [...bare, 'has snap'], /snap remove docker/],
     ['a masked Docker', [...ready, 'unit docker.service inactive masked'], /systemctl unmask/],
     ['half an upgrade of Docker under a server', [...running, 'package docker.io unpacked'], /could restart Docker/],
@@ -90,6 +95,11 @@ describe('the plan for a machine', () => {
   it("adds only the missing client to Docker's own packages", () => {
     const lines = [...without(ready, 'has docker', 'package docker.io installed'), 'package docker-ce installed'];
     expect(titles(lines)).toBe('Install docker-ce-cli');
+  });
+
+  it("does not try Debian's Docker again once the user has installed Docker's own", () => {
+    const lines = [...without(ready, 'package docker.io installed'), 'package docker-ce installed'];
+    expect(titles([...lines, 'pending packages docker.io apparmor docker-cli'])).toBe('Install apparmor');
   });
 
   it.each([
@@ -156,6 +166,11 @@ describe('a stop of Docker', () => {
     const lines = [...running, server('crm'), rulesGone];
     expect(plan(lines, {}, [server('crm')]).inTurn).toHaveLength(1);
     expect(plan(lines, {}, [server('crm', 'running node=2 Up (unhealthy)')]).inTurn).toEqual([]);
+  });
+
+  it('that a second cluster forbids does not leave the server of an interrupted run stopped', () => {
+    const lines = [...ready, server('crm'), rulesGone, 'pending stopped-shop shop-primary'];
+    expect(titles(lines, {}, [server('crm', 'exited node=2 Exited')])).toMatch(/^Start shop-primary[^\n]*$/);
   });
 });
 
