@@ -5,9 +5,11 @@
 import { copyFileSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { wide } from '../../support/eventually.js';
 import { ensureCompanionImage, ensureImage } from '../../support/image.js';
 import { withRelease } from '../../support/installed-release.js';
 import { blocksOf } from '../../support/page-blocks.js';
+import { encrypted, openSession, readUrl } from '../../support/primary-connection.js';
 import { mustRun } from '../../support/shell.js';
 import { psql } from '../application.js';
 import { operatorAddress } from '../rig/network.js';
@@ -68,6 +70,24 @@ async function expectFirewallDuring(work: () => Promise<unknown>): Promise<void>
   );
 }
 
+/** A session at each server and at each session address of the poolers still answers after `work`. */
+async function expectSessionsToOutlast(work: () => Promise<unknown>): Promise<void> {
+  const { login } = readUrl(await site.url());
+  const patience = { connect: wide, statement: wide };
+  const opening = site.machines.flatMap((machine) =>
+    [5432, 6777].map(async (port) =>
+      openSession(encrypted(await site.rig.forward(machine, port)), login, { patience }),
+    ),
+  );
+  const sessions = await Promise.all(opening);
+  try {
+    await work();
+    await Promise.all(sessions.map(async ({ client }) => client.query('select 1')));
+  } finally {
+    for (const session of sessions) session.destroy();
+  }
+}
+
 async function expectOnlyFormerTableGone(): Promise<void> {
   for (const tables of await site.onEach(async (machine) => machine.run('nft list tables')))
     expect(tables.match(/(?<=^table inet ).*/gm)?.toSorted()).toEqual(['own', `pgraft-${prefix}`]);
@@ -98,7 +118,8 @@ afterAll(async () => site.close());
 it('is taken over by provision and a deploy, while its ports stay open to the clients and closed to others', async () => {
   site.reader.edit(/hosts: .*\n/, `$&  firewall: ['${clientNetwork}'],\n`);
   await expectFirewallDuring(async () => {
-    console.info(await site.reader.typeAndAgree(`${program} provision`));
+    await expectSessionsToOutlast(async () => site.reader.typeAndAgree(`${program} provision`));
+    // the deploy replaces the servers, which ends their sessions
     await site.reader.type(`${program} deploy`);
   });
   await site.expectWhole();
