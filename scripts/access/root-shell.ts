@@ -7,6 +7,8 @@ import { tunnelTo } from './ssh-tunnel.js';
 
 const lock = '/run/pgraft-provision.lock';
 const log = '/var/log/pgraft-provision.log';
+/** It has a file for each piece of work that was begun and not ended, and that the next run could not recognize otherwise. */
+export const pendingDirectory = '/var/lib/pgraft-provision';
 /** Milliseconds. A copy of Docker's data takes hours, and ssh itself notices a dead machine. */
 const deadline = 86_400_000;
 const errorLines = 6;

@@ -3,12 +3,11 @@ import { readFileSync } from 'node:fs';
 import type { Machine } from '../../../cluster/hosts.js';
 import { clusterLabel, nodeLabel } from '../../../cluster/topology.js';
 import { firewallFiles, firewallUnits, shownState } from '../../access/firewall.js';
-import { readAsRoot } from '../../access/root-shell.js';
+import { pendingDirectory, readAsRoot } from '../../access/root-shell.js';
 import { tunnelTo } from '../../access/ssh-tunnel.js';
 import { singleQuoted } from '../../lib/single-quoted.js';
 import { formerFirewallIn, formerFirewallProbe, type FormerFirewall } from '../../migrations/former-firewall.js';
 import { diskProbe } from './disk.js';
-import { pendingDirectory } from './step.js';
 
 export interface Unit {
   /** What `systemctl is-enabled` prints. */

@@ -1,4 +1,5 @@
 /** What the parts of `provision` decide for one machine. */
+import { pendingDirectory } from '../../access/root-shell.js';
 import { singleQuoted } from '../../lib/single-quoted.js';
 
 export interface Step {
@@ -24,10 +25,7 @@ export interface Decision {
   readonly warnings?: readonly string[];
 }
 
-/** It has a file for each piece of work that was begun and not ended, and that the next run could not recognize otherwise. */
-export const pendingDirectory = '/var/lib/pgraft-provision';
-
-/** The script that records such work. */
+/** The script that records work as begun. */
 export function beginWork(name: string, detail = ''): string {
   const file = `${pendingDirectory}/${name}`;
   return `mkdir -p ${pendingDirectory}; echo ${singleQuoted(detail)} >${file}.new; sync ${file}.new; mv ${file}.new ${file}; sync ${pendingDirectory}`;

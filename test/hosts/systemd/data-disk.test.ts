@@ -109,7 +109,9 @@ beforeAll(async () => {
   await machine.addDisk(400);
   await machine.run(playDocker);
 });
-beforeEach(async () => void (await machine.run(reset)));
+beforeEach(async () => {
+  await machine.run(reset);
+});
 afterAll(async () => {
   await machine.remove();
   await rig.close();
