@@ -126,7 +126,16 @@ describe('an error', () => {
 
   const values = [...keysAndLogins, ...assignments, ...bareLogins, 'jo:a MARK b@registry', '{"s3": {"key": "MARK",}}'];
   /** Their messages also quote the wrong words one by one, and a word alone does not show that it is a secret. */
-  const lists = ['hosts', 'packages', 'preloadLibraries', 'allowFrom', 'locales', 'dropDatabases', 'reportReplicas'];
+  const lists = [
+    'hosts',
+    'packages',
+    'preloadLibraries',
+    'allowFrom',
+    'firewall',
+    'locales',
+    'dropDatabases',
+    'reportReplicas',
+  ];
 
   it.each(values)('about any setting or flag of init hides %j', (value) => {
     const names = settingNames.filter((name) => !lists.includes(name) || !/[\s,]/.test(value));
