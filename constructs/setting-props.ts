@@ -15,9 +15,9 @@ export interface PgraftSettings {
   readonly hosts?: Readonly<Record<number, string | PgraftHost>> | undefined;
   /**
    * The addresses and CIDR ranges of the clients, in IPv4 or IPv6. The firewall that `provision` installs on the
-   * machines of `hosts` admits these networks and the cluster's machines at the cluster's ports, and nobody else. Write
-   * `own` if you close those ports with a firewall of your own. A new cluster with `hosts` needs this setting. An
-   * example is `['10.0.1.0/24']`.
+   * machines of `hosts` admits only these networks and the cluster's machines at the cluster's ports. Write `own` if
+   * you close those ports with a firewall of your own. A new cluster with `hosts` needs this setting. An example is
+   * `['10.0.1.0/24']`.
    * @default - the cluster closes no port
    */
   readonly firewall?: readonly string[] | 'own' | undefined;

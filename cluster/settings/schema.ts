@@ -95,7 +95,7 @@ const entries = {
     schema: firewallSetting,
     form: asFirewall,
     description:
-      "The addresses and CIDR ranges of the clients, in IPv4 or IPv6. The firewall that `provision` installs on the machines of `hosts` admits these networks and the cluster's machines at the cluster's ports, and nobody else. Write `own` if you close those ports with a firewall of your own. A new cluster with `hosts` needs this setting",
+      "The addresses and CIDR ranges of the clients, in IPv4 or IPv6. The firewall that `provision` installs on the machines of `hosts` admits only these networks and the cluster's machines at the cluster's ports. Write `own` if you close those ports with a firewall of your own. A new cluster with `hosts` needs this setting",
     see: 'machines.md#the-firewall',
     propDefault: 'the cluster closes no port',
   },

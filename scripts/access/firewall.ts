@@ -28,7 +28,7 @@ export type FirewallState =
       /** The process runs that restores the rules after a flush. */
       readonly isWatched: boolean;
       readonly hasFormerTable: boolean;
-      /** Undefined without proof either way, as when Docker is stopped or is told to write no rules. */
+      /** Undefined without proof either way, as when Docker is stopped or is configured to write no rules. */
       readonly lacksDockerRules: boolean | undefined;
     };
 

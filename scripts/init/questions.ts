@@ -46,7 +46,7 @@ const questions: readonly Question[] = [
   {
     flag: 'firewall',
     text:
-      'From which networks do you and your applications connect, such as 10.0.1.0/24? The firewall admits nobody else.\n' +
+      'From which networks do you and your applications connect, such as 10.0.1.0/24? The firewall admits no other client.\n' +
       'Leave this empty to admit only clients on the machines, or answer own if you have a firewall of your own.',
     usual: () => noNetwork,
     appliesTo: hasMachines,

@@ -1,5 +1,5 @@
 /**
- * Retires the table that the guide of 0.4.0 had its readers write into /etc/pgraft.nft. That guide also told them to move
+ * Retires the table that the guide of 0.4.0 had its readers write into /etc/pgraft.nft. That guide also had them move
  * their own rules into the file, and those stay byte for byte.
  */
 import { createHash } from 'node:crypto';
@@ -129,7 +129,7 @@ function lossesOf(admitting: readonly string[], { machines, networks }: Admissio
     if (/^iifname (\{ ?)?("(lo|docker0|br-\*)",? ?)+\}? ?accept$/.test(rule)) return [];
     const sources = itemsOf(/^ip6? saddr (\{[^}]*\}|\S+) (tcp dport [\d\s{},-]+)?accept$/.exec(rule)?.[1] ?? '');
     if (sources.length === 0 || sources.some((source) => rangeMistake(source) !== undefined))
-      return [`whoever needs the rule "${rule}"`];
+      return [`any client that needs the rule "${rule}"`];
     return shownRanges(without(sources, [...machines, ...networks])) || [];
   });
   if (lost.length === 0) return [];

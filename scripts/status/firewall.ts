@@ -130,7 +130,7 @@ export function dockerRestartAdvice({ firewall }: ClusterView, id: number | unde
   return `Docker's own rules are gone on machine ${String(id)}, and ${commandName('provision')} restarts Docker there`;
 }
 
-/** Only if a server has told that the code says nothing. Such code keeps working, so this is not even a remark. Pure. */
+/** Only if a server has reported that the code lacks the setting. Such code keeps working, so this is not even a remark. Pure. */
 export function noFirewallLines({ prefix, firewall }: ClusterView): string[] {
   if (firewall?.setting !== null) return [];
   return [

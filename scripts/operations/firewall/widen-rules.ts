@@ -1,4 +1,4 @@
-/** Widens the machines' rules before a deploy tries ports or starts a container. Nobody who is admitted loses access. */
+/** Widens the machines' rules before a deploy tries ports or starts a container. No admitted client loses access. */
 import { admissionOf, widened } from '../../../cluster/firewall.js';
 import { isActive } from '../../../cluster/hosts.js';
 import type { ClusterObjects } from '../../access/docker.js';

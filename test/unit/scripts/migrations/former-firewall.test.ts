@@ -75,7 +75,7 @@ describe("the table of 0.4.0's guide", () => {
       '10.0.1.0/24 accept\n ip6 saddr fd00::/64 accept\n iifname "wg0" accept\n ip saddr { 10.0.0.0/23,\n 10.9.9.9 }';
     const [loss] = plan({ file: guide.replace('10.0.1.0/24', more) }).losses ?? [];
     expect(loss).toMatch(
-      /: fd00::\/64; whoever needs the rule "iifname "wg0" accept"; 10\.0\.0\.0, 10\.0\.0\.4\/30, .*10\.9\.9\.9$/,
+      /: fd00::\/64; any client that needs the rule "iifname "wg0" accept"; 10\.0\.0\.0, 10\.0\.0\.4\/30, .*10\.9\.9\.9$/,
     );
     expect(loss).not.toContain('10.0.1.');
   });
