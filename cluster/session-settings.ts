@@ -17,6 +17,8 @@ export const sessionSettings = {
   statement_timeout: '0',
   transaction_timeout: '0',
   lock_timeout: '0',
+  // The line about a wait has the statement, and some of our statements have a password or its verifier.
+  log_lock_waits: 'off',
   idle_session_timeout: '0',
   idle_in_transaction_session_timeout: '0',
   synchronous_commit: 'on',
@@ -34,7 +36,7 @@ export const sessionSettings = {
 } as const;
 
 /** Those of `sessionSettings` that only a superuser may send. */
-export const superuserSettings: readonly string[] = ['session_preload_libraries', 'event_triggers'];
+export const superuserSettings: readonly string[] = ['session_preload_libraries', 'event_triggers', 'log_lock_waits'];
 
 /** The `options` connection parameter, or PGOPTIONS. Spaces separate options unless escaped with a backslash. */
 export function asOptions(settings: Readonly<Record<string, string>>): string {

@@ -52,3 +52,17 @@ pgraft_logical_slots:
     - wal_limit_ratio:
         usage: GAUGE
         description: The largest share of max_slot_wal_keep_size that a logical slot has used; above 1 it is invalidated.
+
+# waitstart is null for a moment after a wait has begun.
+pgraft_lock:
+  query: >-
+    select count(*) as waiting_clients,
+           greatest(extract(epoch from clock_timestamp() - min(waitstart)), 0) as longest_wait_seconds
+      from pg_locks join pg_stat_activity using (pid) where not granted and backend_type = 'client backend'
+  metrics:
+    - waiting_clients:
+        usage: GAUGE
+        description: Sessions of clients that wait for a lock.
+    - longest_wait_seconds:
+        usage: GAUGE
+        description: How long the first of those sessions has waited, 0 when none waits.

@@ -4,7 +4,7 @@
  *	  server if its server dies.
  *
  * usage: pgraft-lookup <Unix socket to listen on> <libpq connection string>
- *		  pgraft-lookup watch <state file of pgraft-pooler> <libpq connection string>
+ *		  pgraft-lookup watch <state file of pgraft-pooler> <libpq connection string> <the same for the console of PgBouncer>
  *
  * watch.c has the second form, and this file the first.
  *
@@ -265,8 +265,11 @@ main(int argc, char **argv)
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	int listener = socket(AF_UNIX, SOCK_DGRAM, 0);
 
-	if (argc == 4 && strcmp(argv[1], "watch") == 0)
+	if (argc == 5 && strcmp(argv[1], "watch") == 0)
+	{
+		begin_to_count_waiting(argv[4]);
 		watch_servers(argv[2], argv[3]);
+	}
 	if (argc != 3 || strlen(argv[1]) >= sizeof address.sun_path || scanf("%127s", password) != 1)
 	{
 		fputs("pgraft-lookup: use: pgraft-lookup <socket> <connection string>, with a password on standard input\n",

@@ -1,6 +1,7 @@
 /*
  * reach.c
- *	  Each connection to port 5434 gets one line: 1 if a server has answered this pooler lately, and otherwise 0.
+ *	  Each connection to port 5434 gets a line: 1 if a server has answered this pooler lately, and otherwise 0.
+ *	  The line waiting=<clients> <seconds of the longest wait> follows, unless PgBouncer does not answer.
  *
  * The exporter asks here (images/exporter/pgraft-exporter), and the port is not published.  The primary could not tell
  * instead: a firewall that keeps a pooler from it keeps the exporter of that machine from it, too.
@@ -45,13 +46,18 @@ answer_all(void *unused)
 	for (;;)
 	{
 		int client = accept(listener, NULL, NULL);
+		char waiting[48];
+		char answer[64];
+		int length;
 
 		if (client < 0)
 		{
 			usleep(RETRY_US);
 			continue;
 		}
-		send(client, monotonic_ms() < reached_until ? "1\n" : "0\n", 2, MSG_NOSIGNAL | MSG_DONTWAIT);
+		describe_waiting(waiting, sizeof waiting);
+		length = snprintf(answer, sizeof answer, "%d\n%s", monotonic_ms() < reached_until, waiting);
+		send(client, answer, (size_t) length, MSG_NOSIGNAL | MSG_DONTWAIT);
 		close(client);
 	}
 	return unused;

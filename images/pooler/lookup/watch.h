@@ -5,6 +5,8 @@
 #ifndef WATCH_H
 #define WATCH_H
 
+#include <stddef.h>
+
 /* watch.c: tells pgraft-pooler whether a server's free connections are low.  It never returns. */
 extern void watch_servers(const char *state_file, const char *connection_string);
 
@@ -12,5 +14,9 @@ extern void watch_servers(const char *state_file, const char *connection_string)
 extern void begin_to_tell_reach(void);
 extern void note_reached(void);
 extern long long monotonic_ms(void);
+
+/* waiting.c: counts the clients that wait for a pool.  The line is empty while their number is unknown. */
+extern void begin_to_count_waiting(const char *connection_string);
+extern void describe_waiting(char *line, size_t size);
 
 #endif

@@ -5,7 +5,7 @@
 
 # cluster/session-settings.ts
 readonly session_options='-c search_path=public -c role=none -c local_preload_libraries= -c default_transaction_read_only=off -c default_transaction_isolation=read\ committed -c default_transaction_deferrable=off -c statement_timeout=0 -c transaction_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 -c idle_in_transaction_session_timeout=0 -c synchronous_commit=on -c exit_on_error=off -c client_min_messages=warning -c client_encoding=UTF8 -c DateStyle=ISO -c IntervalStyle=postgres -c TimeZone=UTC -c extra_float_digits=1 -c bytea_output=hex -c quote_all_identifiers=off -c array_nulls=on -c standard_conforming_strings=on'
-readonly superuser_options="$session_options -c session_preload_libraries= -c event_triggers=off"
+readonly superuser_options="$session_options -c session_preload_libraries= -c event_triggers=off -c log_lock_waits=off"
 
 # cluster/settings/postgres.ts
 readonly servers_share=24 default_consumers=20

@@ -166,6 +166,8 @@ log_settings() {
   setting logging_collector off
   setting log_line_prefix '%m [%p] %q%u@%d '
   setting log_timezone Etc/UTC
+  setting log_lock_waits on # after deadlock_timeout; our own sessions turn it off (cluster/session-settings.ts)
+  setting log_temp_files 100MB
 }
 
 pgraft_settings() {

@@ -58,6 +58,8 @@ static const char *const session_settings[][2] = {
 	{"statement_timeout", "0"},
 	{"lock_timeout", "5s"},
 	{"transaction_timeout", "0"},
+	/* The line about a wait would have the statement, and so the verifier of the password. */
+	{"log_lock_waits", "off"},
 	/* The standby that would confirm the commit may be the one that is locked out. */
 	{"synchronous_commit", "local"},
 	/* The password is random: more rounds protect nothing, and cost each stream time. */
