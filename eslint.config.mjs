@@ -92,7 +92,7 @@ const openFolder = 'migrations';
 /** The same within scripts/operations/: what all share, then the features, then what runs several of them. */
 const floors = [
   'shared machines entry',
-  'firewall protection settings extensions credentials access backups tls clients passwords leader drill members recovery sites upgrade',
+  'firewall protection settings extensions credentials access backups tls clients passwords leader drill members recovery sites upgrade import',
   'checks adoption reconcile cutover deploy provision',
 ].flatMap((floor) => floor.split(' '));
 

@@ -16,6 +16,10 @@ export interface Session {
   readonly login?: string;
   /** The time zone and the formats are those that a client would get. @default false */
   readonly hasOwnFormats?: boolean;
+  /** For a server outside the container: libpq's variables, such as PGHOST. A process list shows them. @default - none */
+  readonly variables?: Readonly<Record<string, string>>;
+  /** Those of our sessions' settings that the server is too old to know. @default - none */
+  readonly unknownSettings?: readonly string[];
   /** Ends the programs. Nothing else does, because a terminal's Ctrl-C does not reach them. */
   readonly end: AbortSignal;
 }
@@ -32,18 +36,20 @@ const formats = ['TimeZone', 'DateStyle', 'IntervalStyle', 'lc_monetary', 'extra
 export const psql = ['psql', '-XAtq', '--set', 'ON_ERROR_STOP=1'];
 
 function execArguments({ session, command }: Program): string[] {
-  const { container, socket, database = 'postgres', login, hasOwnFormats = false } = session;
+  const { container, socket, database = 'postgres', login, hasOwnFormats = false, unknownSettings = [] } = session;
   // a dump has amounts of money as lc_monetary prints them
   const settings = Object.entries({ ...sessionSettings, search_path: 'pg_catalog,pg_temp', lc_monetary: 'C' })
     .filter(([name]) => !hasOwnFormats || !formats.includes(name))
+    .filter(([name]) => !unknownSettings.includes(name))
     .filter(([name]) => login === undefined || !superuserSettings.includes(name));
   // --dbname would take a name with "=" for a connection string
-  const variables = [
-    `PGDATABASE=${database}`,
-    `PGUSER=${login ?? 'postgres'}`,
-    `PGOPTIONS=${asOptions(Object.fromEntries(settings))}`,
-    ...(socket === undefined ? [] : [`PGHOST=${socket}`]),
-  ];
+  const variables = Object.entries({
+    PGDATABASE: database,
+    PGUSER: login ?? 'postgres',
+    PGOPTIONS: asOptions(Object.fromEntries(settings)),
+    ...(socket !== undefined && { PGHOST: socket }),
+    ...session.variables,
+  }).map(([name, value]) => `${name}=${value}`);
   return ['exec', '--interactive', ...variables.flatMap((variable) => ['--env', variable]), container, ...command];
 }
 
@@ -101,7 +107,8 @@ export async function pipePrograms(from: Program, input: string, to: Program): P
   }
 }
 
-function startProgram(program: Program) {
+/** Starts a program, and leaves its pipes and its end to the caller. */
+export function startProgram(program: Program) {
   const child = program.session.engine.spawn(execArguments(program), { detached: true });
   const errors = collectErrors(child);
   // a program that fails stops reading, and tells why itself

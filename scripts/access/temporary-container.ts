@@ -11,6 +11,8 @@ export type TemporaryContainer = Setup &
 interface Setup {
   /** It must exist: our images are in no registry. */
   readonly image: string;
+  /** @default - Docker chooses one */
+  readonly name?: string;
   /** @default - that of the image */
   readonly user?: string;
   /** A network's name, or `default` for the engine's own. @default none */
@@ -34,6 +36,7 @@ export function runArguments(container: TemporaryContainer): string[] {
     // its output may have secrets, which a driver such as journald would keep. We are attached, and read no log
     ...['--log-driver', 'none'],
     ...(memory === 0 ? [] : ['--memory', `${memory}m`, '--memory-swap', `${memory}m`]),
+    ...each('--name', container.name),
     ...each('--env', environment),
     ...each('--volume', volumes),
     ...each('--label', labels),
