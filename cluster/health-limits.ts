@@ -78,6 +78,8 @@ export const healthLimits = {
       because: 'The status only remarks on a lag, which explains stale reads long before it is a fault.',
     },
   },
+  /** Seconds for which a client has waited for a lock, or for a connection of a pool. */
+  PgraftClientsWait: { limit: 10, wait: 2 * minute },
   /** Failovers. The alert counts those of half an hour, and the status those of a day, because it is read later. */
   PgraftRepeatedFailovers: { limit: 3, wait: 0 },
 } as const satisfies Record<string, Condition>;

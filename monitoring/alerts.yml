@@ -257,6 +257,21 @@ groups:
             At 100% it turns clients away. pg_stat_activity shows whose they are. Let the application use a pool, or the cluster's pooler
             (docs/reference/pooler.md); a higher max_connections replaces the servers one after the other.
 
+      - alert: PgraftClientsWait
+        # if a pooler reaches no server, PgraftPoolerCutOff or PgraftNoWrites fires
+        expr: >-
+          (pgraft_lock_longest_wait_seconds
+          or pgraft_pooler_longest_wait_seconds and pgraft_pooler_reaches_server == 1) >= 10
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            A client has waited {{ $value | humanizeDuration }} for
+            {{ if $labels.pooler }}a connection of {{ $labels.pooler }}{{ else }}a lock on {{ $labels.instance }}{{ end }}
+          description: >-
+            The application is slow or hangs, although the servers work. Often one open transaction blocks the others, until they fill the pool.
+            npx --no-install pgraft-cluster diagnose names that session, and the command that ends it.
+
       - alert: PgraftPoolerCutOff
         # without a primary, PgraftNoWrites fires
         expr: >-

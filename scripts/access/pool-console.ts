@@ -62,3 +62,38 @@ export async function withConsole(
     stream.destroy();
   }
 }
+
+export interface WaitingPool {
+  readonly database: string;
+  /** `pg_lookup` for the logins that wait for the lookup of a password. */
+  readonly user: string;
+  /** How many clients wait for a connection to a server. */
+  readonly waiting: number;
+  /** Whole seconds. */
+  readonly longestWait: number;
+  /** The pool's connections that other clients have. With none, the clients wait for a server and not for each other. */
+  readonly busy: number;
+}
+
+type PoolRow = Record<'database' | 'user', string> & Record<'cl_waiting' | 'maxwait' | 'sv_active', number>;
+
+/**
+ * The pools of one pooler in which clients wait, the longest wait first. The console answers even if all pools are full.
+ *
+ * @returns none if PgBouncer does not run there
+ * @throws Error when the pooler does not answer, or is too old to have a console
+ */
+export async function readWaitingPools(docker: Docker, container: string): Promise<WaitingPool[]> {
+  let rows: PoolRow[] = [];
+  const outcome = await withConsole(docker, container, async ({ ask }) => {
+    rows = await ask<PoolRow>('show pools');
+  });
+  if (outcome === 'no-console') throw new Error('an older version has created this pooler; a deploy replaces it');
+  return rows
+    .filter((row) => row.cl_waiting > 0)
+    .map(({ database, user, ...row }) => ({
+      ...{ database, user },
+      ...{ waiting: row.cl_waiting, longestWait: row.maxwait, busy: row.sv_active },
+    }))
+    .sort((one, other) => other.longestWait - one.longestWait);
+}

@@ -16,6 +16,12 @@ const standbyCluster = (lag: number, following = 1) => ({
   standby_cluster_delay_seconds: '3600x130',
 });
 
+const pool = (wait: number, reaches: number) => ({
+  writable: '1x130',
+  pooler_reaches_server: `${reaches}x130`,
+  pooler_longest_wait_seconds: `${wait}x130`,
+});
+
 /** Clusters: the metrics of each of two servers, one value a minute, and how often which alert fires after two hours. */
 const cases: Readonly<Record<string, readonly [Readonly<Record<string, string>>, Readonly<Record<string, number>>]>> = {
   'a disk with 11 % left': [disk('11000x130'), {}],
@@ -38,6 +44,12 @@ const cases: Readonly<Record<string, readonly [Readonly<Record<string, string>>,
   'one that has just lost it': [{ writable: '1x130', pooler_reaches_server: '1x118 0x11' }, {}],
   'one that does not reach it': [{ writable: '1x130', pooler_reaches_server: '0x130' }, { PoolerCutOff: 2 }],
   'one that has no primary to reach': [{ writable: '0x130', pooler_reaches_server: '0x130' }, { NoWrites: 1 }],
+  'short waits for locks': [{ lock_longest_wait_seconds: '9x130' }, {}],
+  'a wait for a lock that has just begun': [{ lock_longest_wait_seconds: '0x119 60x10' }, {}],
+  'one that lasts': [{ lock_longest_wait_seconds: '0x100 0+60x29' }, { ClientsWait: 2 }],
+  'short waits for a pool': [pool(9, 1), {}],
+  'a pool that stays full': [pool(30, 1), { ClientsWait: 2 }],
+  'a pool that waits for the primary': [pool(30, 0), { PoolerCutOff: 2 }],
   'a standby cluster that lags by its delay': [standbyCluster(3_660), {}],
   'one that lags by ten minutes more': [standbyCluster(4_200), { StandbyClusterLags: 2 }],
   'one that is ready': [{ ...standbyCluster(0), standby_cluster_lacks: '0x130' }, {}],
