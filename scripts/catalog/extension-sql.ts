@@ -27,6 +27,11 @@ const ownersRights = {
   postgis_topology: { schema: ['usage'], ...rows },
 };
 
+/** Whether declaring `extension` gives the owner of the database rights on its objects. */
+export function givesOwnerRights(extension: string): boolean {
+  return Object.hasOwn(ownersRights, extension);
+}
+
 /**
  * Each right that the owner is to have for `extension` and for those that it requires, and whether it is granted.
  *

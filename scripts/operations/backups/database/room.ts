@@ -2,6 +2,7 @@
 import { commandName } from '../../../../base/commands.mjs';
 import type { Endpoint } from '../../../../cluster/endpoints.js';
 import type { Docker } from '../../../access/docker.js';
+import type { Engine } from '../../../access/engine.js';
 import { runIn } from '../../../access/image/client.js';
 import { snippets } from '../../../access/image/snippets.js';
 import type { Sql } from '../../../access/sql.js';
@@ -13,8 +14,10 @@ export interface Sizes {
   readonly database: number;
   /** The setting max_wal_size. */
   readonly wal: number;
-  /** What the temporary server has yet to write, on the first engine. */
+  /** What is written beside the servers for the time of the copy. */
   readonly temporary: number;
+  /** @default - the temporary server, on the first engine */
+  readonly temporaryIs?: { readonly what: string; readonly engine: Engine };
   /** What must stay free on each disk. @default 1 GiB */
   readonly spare?: number;
 }
@@ -50,8 +53,8 @@ export async function expectRoom(docker: Docker, servers: readonly string[], siz
       return { container, engine, disk: `${engine.name} ${id}`, free };
     }),
   );
-  const temporaryDisk = readings.find(({ engine }) => engine === docker.engines[0])?.disk;
-  const { spare = reserve } = sizes;
+  const { spare = reserve, temporaryIs = { what: 'the temporary server', engine: docker.engines[0] } } = sizes;
+  const temporaryDisk = readings.find(({ engine }) => engine === temporaryIs.engine)?.disk;
   const perServer = sizes.database + Math.min(sizes.database, sizes.wal);
   const problems = [...new Set(readings.map(({ disk }) => disk))].flatMap((disk) => {
     const sharing = readings.filter((reading) => reading.disk === disk);
@@ -61,7 +64,7 @@ export async function expectRoom(docker: Docker, servers: readonly string[], siz
     if (free >= needed) return [];
     const parts = [
       `${sizeText(perServer)} a server for the copy${sizes.wal > 0 ? ' and its WAL' : ''}`,
-      ...(temporary > 0 ? [`${sizeText(temporary)} for the temporary server`] : []),
+      ...(temporary > 0 ? [`${sizeText(temporary)} for ${temporaryIs.what}`] : []),
       `${sizeText(spare)} to spare`,
     ];
     const names = sharing.map(({ container }) => container).join(', ');

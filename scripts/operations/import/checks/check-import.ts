@@ -1,0 +1,67 @@
+/** Checks all that can be known before an import changes anything, and gives every problem in one message. */
+import { commandName } from '../../../../base/commands.mjs';
+import { isFingerprint, packagesOf } from '../../../../cluster/package-names.js';
+import { declarationRecord } from '../../../access/declaration-record.js';
+import { readExistingCluster } from '../../../access/read.js';
+import { readServerRecords } from '../../../access/server-records.js';
+import { isRefusal, UserError } from '../../../lib/errors.js';
+import { stackDeploy } from '../../../lib/own-stack.js';
+import { expectRoom } from '../../backups/database/room.js';
+import type { Import } from '../types.js';
+import { whyNotEmpty } from './empty.js';
+import { notesOf, refusalOf, type Finding } from './findings.js';
+import { judge } from './judge.js';
+import { readOldDatabase, readOldServer, type OldDatabase } from './read-old.js';
+import { readPrimary, type Target } from './read-target.js';
+import { unreadableFindings } from './server.js';
+
+/** It only reads. @returns what the user should know before the import begins @throws UserError */
+export async function checkImport(run: Import): Promise<{ notes: readonly string[] }> {
+  const { live, database, workspace } = run;
+  const primary = await run.primary();
+  const [records, server, facts] = await Promise.all([
+    readServerRecords(live.prefix, live.docker),
+    readOldServer(workspace.old),
+    readPrimary(primary, database),
+  ]);
+  const applied = records.get(declarationRecord);
+  if (applied === undefined)
+    throw new UserError(`cluster ${live.prefix} was last deployed by an earlier release; deploy first`);
+  const target: Target = {
+    ...facts,
+    database,
+    declared: applied.catalog ?? { roles: [], databases: [] },
+    packages: packagesOf(applied.cluster.server).filter((entry) => entry !== '' && !isFingerprint(entry)),
+  };
+  const findings = unreadableFindings(server);
+  if (findings.length === 0) {
+    const old = await readOldDatabase(workspace.old, target.lockTable);
+    findings.push(...judge(server, old, target, run.asSuperuser), ...(await roomFindings(run, old, target)));
+  }
+  // the copy of a trial gets another name
+  const occupied = target.text === null || run.way === 'trial' ? undefined : await whyNotEmpty(primary, database);
+  if (occupied !== undefined) findings.unshift({ text: occupied });
+
+  const isOwnStack = applied.cluster.ownStack === true;
+  const declaring = { isOwnStack, deploy: isOwnStack ? stackDeploy : commandName('start') };
+  const refusal = refusalOf(findings, declaring);
+  if (refusal !== undefined) throw new UserError(refusal);
+  return { notes: notesOf(findings, declaring) };
+}
+
+async function roomFindings({ live, way, workspace }: Import, old: OldDatabase, { wal }: Target): Promise<Finding[]> {
+  const { docker } = live;
+  const { nodes } = await readExistingCluster(live, { askEntryPoint: false });
+  const servers = nodes
+    .map(({ container }) => container)
+    .filter((name) => docker.engineOf(name).machine?.state !== 'lost');
+  const temporary = way === 'subscription' ? 0 : Math.max(old.bytes - old.indexBytes, 0);
+  const temporaryIs = { what: 'the dump', engine: workspace.old.engine };
+  try {
+    await expectRoom(docker, servers, { database: old.bytes, wal, temporary, temporaryIs });
+    return [];
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    return [{ text: error.message }];
+  }
+}
