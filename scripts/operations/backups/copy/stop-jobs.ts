@@ -55,20 +55,29 @@ export async function stopJobs(server: Session): Promise<StoppedJobs[]> {
     // somebody may open it later
     const allow = async (is: boolean) => runSql(server, `alter database ${quoted(database)} allow_connections ${is}`);
     if (!isOpen) await allow(true);
-    const session = { ...server, database };
-    const tables = await readRows<JobTable>(session, tablesSql);
-    for (const scheduler of schedulers) {
-      const table = tables.find(({ extension }) => extension === scheduler.extension);
-      const jobs = table && (await stopScheduler(session, scheduler, table));
-      if (jobs !== undefined) stopped.push({ database, ...jobs });
-    }
+    stopped.push(...(await stopJobsIn({ ...server, database })).map((jobs) => ({ database, ...jobs })));
     if (!isOpen) await allow(false);
   }
   return stopped;
 }
 
-async function stopScheduler(session: Session, scheduler: Scheduler, { name, owner }: JobTable) {
-  const { extension, key, column, on, off } = scheduler;
+/** The tables of jobs in the session's database. */
+export async function findSchedulers(session: Session): Promise<(Scheduler & JobTable)[]> {
+  const tables = await readRows<JobTable>(session, tablesSql);
+  return schedulers.flatMap((scheduler) =>
+    tables.filter(({ extension }) => extension === scheduler.extension).map((table) => ({ ...table, ...scheduler })),
+  );
+}
+
+/** Turns off the jobs in the session's database. */
+export async function stopJobsIn(session: Session): Promise<Omit<StoppedJobs, 'database'>[]> {
+  const stopped = [];
+  for (const scheduler of await findSchedulers(session)) stopped.push(await stopScheduler(session, scheduler));
+  return stopped.filter((jobs) => jobs !== undefined);
+}
+
+async function stopScheduler(session: Session, scheduler: Scheduler & JobTable) {
+  const { extension, name, owner, key, column, on, off } = scheduler;
   const update = `update only ${name} set ${column} = ${off} where ${column} = ${on} returning ${key}::text`;
   const keys = JSON.parse(await runSql(session, asOwnerSql(update, owner))) as string[];
   if (keys.length === 0) return undefined;
@@ -83,7 +92,7 @@ async function stopScheduler(session: Session, scheduler: Scheduler, { name, own
  * Prints the texts that `update` returns, as JSON. A database's owner may own the table, and its constraints then run that
  * role's code. The refresh of a materialized view runs as the view's owner, and unlike SET ROLE it cannot be left.
  */
-function asOwnerSql(update: string, owner: string): string {
+export function asOwnerSql(update: string, owner: string): string {
   const schema = `pgraft_${randomBytes(8).toString('hex')}`;
   // pg_cron's trigger needs its library. A prepared transaction would hold its locks for ever
   return `

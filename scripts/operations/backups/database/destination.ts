@@ -5,6 +5,7 @@ import { isClusterRole, nameMistake } from '../../../../cluster/settings/catalog
 import { escapeLiteral as literal } from '../../../access/sql.js';
 import { cut } from '../../../lib/command-line.js';
 import { UserError } from '../../../lib/errors.js';
+import { serversPathSql } from './function-paths.js';
 import { workerSettingsSql } from './jobs.js';
 import { lockTableSql, type LockTable } from './lock-table.js';
 import { temporaryName, type Owner } from './load.js';
@@ -34,8 +35,7 @@ const destinationSql = `
   select array(select json_build_object('name', datname, 'owner', pg_get_userbyid(datdba), 'bytes', pg_database_size(oid))
                  from pg_database) as databases,
          array(select rolname from pg_roles) as roles,
-         coalesce((select setting from pg_file_settings where lower(name) = 'search_path' order by seqno desc limit 1),
-                  (select boot_val from pg_settings where name = 'search_path')) as "searchPath",
+         ${serversPathSql} as "searchPath",
          pg_size_bytes(current_setting('max_wal_size')) as wal,
          (select to_json(l) from (${lockTableSql}) l) as "lockTable",
          array(select to_json(w) from (${workerSettingsSql}) w) as workers,

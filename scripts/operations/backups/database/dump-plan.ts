@@ -28,12 +28,19 @@ export interface DumpPlan {
   readonly loaded: ReadonlySet<ObjectId>;
 }
 
-interface Entry {
+export interface Entry {
   readonly id: string;
   readonly object: ObjectId;
   /** Its kind, schema, name and owner. */
   readonly text: string;
   readonly needs: readonly string[];
+}
+
+/** @param listing of `pg_restore --list --verbose` */
+export function readEntries(listing: string): Entry[] {
+  return [...listing.matchAll(/^(\d+); (\d+ \d+) (.*)(?:\n;\tdepends on: (.*))?/gm)].map(
+    ([, id = '', object = '', text = '', needs = '']): Entry => ({ id, object, text, needs: needs.split(' ') }),
+  );
 }
 
 /**
@@ -42,9 +49,7 @@ interface Entry {
  * @throws UserError when a table depends on an unwanted object
  */
 export function planDump(listing: string, objects: DumpObjects, unrefreshed: readonly ObjectId[]): DumpPlan {
-  const entries = [...listing.matchAll(/^(\d+); (\d+ \d+) (.*)(?:\n;\tdepends on: (.*))?/gm)].map(
-    ([, id = '', object = '', text = '', needs = '']): Entry => ({ id, object, text, needs: needs.split(' ') }),
-  );
+  const entries = readEntries(listing);
   const among = (ids: readonly ObjectId[]) => {
     const set = new Set(ids);
     return entries.filter(({ object }) => set.has(object));
@@ -77,7 +82,7 @@ export function planDump(listing: string, objects: DumpObjects, unrefreshed: rea
 }
 
 /** By the id of each of `roots` and of all that depends on one: that root. */
-function withDependents(roots: readonly Entry[], entries: readonly Entry[]): Map<string, Entry> {
+export function withDependents(roots: readonly Entry[], entries: readonly Entry[]): Map<string, Entry> {
   const causes = new Map(roots.map((root) => [root.id, root]));
   for (let known = 0; known < causes.size;) {
     known = causes.size;

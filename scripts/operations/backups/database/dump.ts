@@ -3,13 +3,14 @@ import { shownName } from '../../../../cluster/catalog.js';
 import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../../access/sql.js';
 import { UserError } from '../../../lib/errors.js';
 import { pinFunctions, type PinnedFunction } from './function-paths.js';
-import { planDump, type DumpObjects, type DumpPlan } from './dump-plan.js';
+import { contentsSql, type Contents } from './contents.js';
+import { planDump, type DumpPlan } from './dump-plan.js';
 import { stopJobsSql } from './jobs.js';
 import { expectLocks, findWideObjects, fitLockTable, shortageText, type LockTable } from './lock-table.js';
 import type { TemporaryServer } from './temporary-server.js';
 import { readRows, runProgram, runSql, type Session } from '../../../access/programs.js';
 import { volumeDirectory } from '../../../access/image/paths.js';
-import { countRows, isMemberSql, type RowCount } from './row-counts.js';
+import { countRows, type RowCount } from './row-counts.js';
 
 /** A database as it was. */
 export interface FormerDatabase {
@@ -21,29 +22,6 @@ export interface FormerDatabase {
   readonly locale: string;
   /** Each as `name=value`. */
   readonly settings: readonly string[];
-}
-
-interface Extension {
-  readonly name: string;
-  readonly schema: string;
-  readonly version: string;
-  /** A role other than a superuser had created it. */
-  readonly isUsers: boolean;
-}
-
-interface Contents extends DumpObjects {
-  /** Each after those that it requires. */
-  readonly extensions: readonly Extension[];
-  /** The schemas of extensions that a role other than a superuser owned. */
-  readonly usersSchemas: readonly string[];
-  /** The schemas with objects that belong to no extension. */
-  readonly filledSchemas: readonly string[];
-  readonly owners: readonly string[];
-  readonly unlogged: readonly string[];
-  /** No dump defines them, also not one that was added to its extension later. */
-  readonly extensionTables: readonly string[];
-  /** pg_cron, if it is there, and what depends on it. It can only be in the database that cron.database_name names. */
-  readonly ofCron: readonly string[];
 }
 
 export interface Dump {
@@ -70,61 +48,6 @@ const databasesSql = `
            || coalesce(' icu_rules ' || quote_literal(daticurules), '') as locale,
          coalesce((select setconfig from pg_db_role_setting where setdatabase = d.oid and setrole = 0), '{}') as settings
     from pg_database d where datconnlimit <> -2 order by datname`;
-
-/** All of their objects reach out of the database, act on it unasked, or take a superuser to create. */
-const unwantedCatalogs = [
-  ...['pg_subscription', 'pg_publication', 'pg_foreign_data_wrapper', 'pg_foreign_server', 'pg_event_trigger'],
-  ...['pg_am', 'pg_language', 'pg_opclass', 'pg_opfamily', 'pg_transform', 'pg_ts_parser', 'pg_ts_template'],
-];
-
-const isUsers = (alias: string) =>
-  `(${alias}.oid >= 16384 and not ${isMemberSql(`${alias}.tableoid`, `${alias}.oid`)})`;
-
-const contentsSql = `
-  with recursive required (id, depth) as (
-    select oid, 0 from pg_extension
-    union all
-    select objid, depth + 1 from required join pg_depend on refobjid = id
-     where classid = 'pg_extension'::regclass and refclassid = classid
-  ), unwanted (catalog, id) as (
-    ${unwantedCatalogs.map((catalog) => `select tableoid, oid from ${catalog} o where ${isUsers('o')}`).join(' union all ')}
-    union all
-    select p.tableoid, p.oid from pg_proc p join pg_language l on l.oid = prolang
-     where ${isUsers('p')} and prokind <> 'a' and (proleakproof or not lanpltrusted or exists (
-             select from unnest(proconfig) line, lower(split_part(line, '=', 1)) parameter
-              where parameter <> 'role' and parameter not in (select lower(name) from pg_settings where context = 'user')))
-    union all
-    select c.tableoid, c.oid from pg_cast c
-     where ${isUsers('c')} and (castmethod = 'b' or not exists (
-             select from pg_type t where t.oid in (castsource, casttarget) and typcategory <> 'A' and ${isUsers('t')}))
-  ), schemas as (
-    select tableoid as catalog, * from pg_namespace where nspname = 'public' or oid in (select extnamespace from pg_extension)
-  ), tables as (
-    select tableoid as catalog, * from pg_class c where relkind in ('r', 'p') and relpersistence <> 't' and ${isUsers('c')}
-  ), cron as (
-    select classid, objid from pg_depend d join pg_extension e on (e.tableoid, e.oid) = (refclassid, refobjid)
-     where extname = 'pg_cron' and deptype = 'e'
-  )
-  select array(select catalog || ' ' || id from unwanted) as unwanted,
-         array(select catalog || ' ' || oid from schemas union all select tableoid || ' ' || oid from pg_extension) as present,
-         array(select catalog || ' ' || oid from tables) as tables,
-         array(select json_build_object('name', extname, 'schema', nspname, 'version', extversion, 'isUsers', not rolsuper)
-                 from pg_extension e join pg_namespace n on n.oid = extnamespace join pg_roles r on r.oid = extowner
-                where extname <> 'pg_cron'
-                order by (select max(depth) from required where id = e.oid), e.oid) as extensions,
-         array(select nspname from schemas join pg_roles r on r.oid = nspowner
-                where not rolsuper and nspname <> 'public') as "usersSchemas",
-         array(select distinct nspname from pg_depend d join pg_namespace n on (n.tableoid, n.oid) = (refclassid, refobjid)
-                where classid <> 'pg_extension'::regclass and not ${isMemberSql('d.classid', 'd.objid')}) as "filledSchemas",
-         array(select pg_get_userbyid(relowner) from tables
-               union select pg_get_userbyid(proowner) from pg_proc p where ${isUsers('p')} order by 1) as owners,
-         array(select oid::regclass::text from tables where relkind = 'r' and relpersistence = 'u' order by 1) as unlogged,
-         array(select oid::regclass::text from pg_class c where relkind in ('r', 'p') and ${isMemberSql('c.tableoid', 'c.oid')}
-                  and (tableoid, oid) not in (table cron) order by 1) as "extensionTables",
-         array(select 'EXTENSION pg_cron with its jobs' from cron
-               union select pg_describe_object(d.classid, d.objid, 0) from pg_depend d
-                where deptype = 'n' and (refclassid, refobjid) in (table cron) and (d.classid, d.objid) not in (table cron)
-                  and d.classid in ('pg_rewrite'::regclass, 'pg_proc'::regclass) order by 1) as "ofCron"`;
 
 /** @throws UserError when the server has no such database */
 export async function findFormerDatabase(server: Session, name: string): Promise<FormerDatabase> {

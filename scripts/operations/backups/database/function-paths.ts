@@ -17,14 +17,20 @@ export interface PinnedFunction {
   readonly mustBeImmutable: boolean;
 }
 
+/** That of the server's configuration, whatever the session has. */
+export const serversPathSql = `
+  coalesce((select setting from pg_file_settings where lower(name) = 'search_path' order by seqno desc limit 1),
+           (select boot_val from pg_settings where name = 'search_path'))`;
+
 /** As at a login: the role's setting for the database comes first, then the role's, then the database's. */
-const ownersPathSql = `
+export const ownersPathSql = `
   select substr(line, length('search_path=') + 1) as path
     from pg_db_role_setting, unnest(setconfig) line, pg_database d
    where datname = current_database() and setdatabase in (d.oid, 0) and setrole in (datdba, 0) and starts_with(line, 'search_path=')
    order by setrole = 0, setdatabase = 0 limit 1`;
 
-const functionsSql = `
+/** Rows of PinnedFunction. */
+export const functionsSql = `
   with stored as (
     select coalesce(oprcode::oid, refobjid) as id
       from pg_depend left join pg_operator o on (o.tableoid, o.oid) = (refclassid, refobjid)
@@ -45,15 +51,15 @@ const functionsSql = `
  */
 export async function pinFunctions(session: Session, serversPath: string): Promise<PinnedFunction[]> {
   const [own] = await readRows<{ path: string }>(session, ownersPathSql);
-  const path = elementsOf('search_path', own?.path ?? serversPath).map(literal);
+  const path = elementsOf('search_path', own?.path ?? serversPath);
   const functions = await readRows<PinnedFunction>(session, functionsSql);
-  // a volatile function passes for immutable if its inlined body is, but one with a setting is never inlined
-  const statements = functions.map(
-    ({ name, mustBeImmutable }) =>
-      `alter function ${name} ${mustBeImmutable ? 'immutable' : ''} set search_path = ${path.join(', ')}`,
-  );
-  await runSql(session, statements.join(';\n'));
+  await runSql(session, functions.map((one) => pinSql(one, path)).join('\n'));
   return functions;
+}
+
+export function pinSql({ name, mustBeImmutable }: PinnedFunction, path: readonly string[]): string {
+  // a volatile function passes for immutable if its inlined body is, but one with a setting is never inlined
+  return `alter function ${name} ${mustBeImmutable ? 'immutable' : ''} set search_path = ${path.map(literal).join(', ')};`;
 }
 
 /** Makes those of `functions` that a copy has what they were. */

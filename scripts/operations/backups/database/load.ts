@@ -12,6 +12,7 @@ import { noCancellation } from '../../../lib/cancellation.js';
 import { UserError } from '../../../lib/errors.js';
 import { terminalLine } from '../../../lib/terminal-text.js';
 import type { Dump } from './dump.js';
+import { createExtensions, lendRights, restoring } from './extensions.js';
 import { unpinSql } from './function-paths.js';
 import { stopJobsSql } from './jobs.js';
 import { analyzeSql } from './lock-table.js';
@@ -36,9 +37,6 @@ export interface Load {
   readonly into: string;
 }
 
-/** With this setting, TimescaleDB takes its catalog from the dump, and runs no scheduler. */
-const restoring = 'timescaledb.restoring';
-
 /** After a failure, the caller calls dropUnfinishedCopies(). @returns warnings @throws UserError; InterruptedError */
 export async function loadCopy({ dump, source, primary, owner, into }: Load): Promise<string[]> {
   const database = `pgraft_restoring_${randomBytes(8).toString('hex')}`;
@@ -56,13 +54,14 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
     primary,
     `create database ${database} template template0 ${dump.database.locale} allow_connections false;
      revoke all on database ${database} from public;
+     grant all on database ${database} to ${quoted(owner.name)};
      alter database ${database} allow_connections true`,
   );
-  const warnings = await createExtensions(dump, superuser, owner.name);
+  const { updated, absent } = await createExtensions(dump.contents, superuser, owner.name);
   // each object takes a lock when it gets its owner, and a transaction's usual share is 64
   await load(dump.plan.largeObjects, superuser, ['--file=-'], ['--transaction-size=50']);
   await runSql(superuser, adoptLargeObjectsSql(dump.database.owner, owner.name));
-  const lent = await lendRights(dump, superuser, owner.name);
+  const lent = await lendRights(dump.contents, superuser, owner.name);
   await load(dump.plan.byOwner, asOwner, [...setRole, '--file=-']);
   const lenient = ['--set', 'ON_ERROR_STOP=0', '--echo-errors'];
   // the rows of a view can depend on them. No earlier: a limit among them could fail the load
@@ -70,7 +69,10 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
   const refresher = { ...asOwner, hasOwnFormats: true };
   const ofRefreshes = await load(dump.plan.refreshes, refresher, [...lenient, ...setRole, '--file=-']);
   // without statistics the copy is only slower
-  await runSql(asOwner, `\\set ON_ERROR_STOP 0\nset role ${quoted(owner.name)}; ${analyzeSql}`);
+  await runSql(
+    asOwner,
+    `\\set ON_ERROR_STOP 0\nset role ${quoted(owner.name)}; ${analyzeSql("pg_has_role(relowner, 'usage')")}`,
+  );
   await runSql(asOwner, `set role ${quoted(owner.name)}; ${unpinSql(dump.pinned)}`);
   await runSql(superuser, lent.map((object) => `revoke all on ${object} from ${quoted(owner.name)};`).join(''));
   await runSql(superuser, stopJobsSql(owner.name));
@@ -83,7 +85,10 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
   await runToEnd(primary, namingSql(database, into, owner.name));
   const failures = `${ofRefreshes}\n${ofGrants}`.matchAll(/ERROR: +(.*)\n(?:.*\n)*?.*STATEMENT: +(.*)/g);
   return [
-    ...warnings,
+    ...updated,
+    ...absent.map(
+      (name) => `the copy lacks ${name} and its rows: it is part of an extension, which does not create it`,
+    ),
     ...dump.unrefreshed,
     ...[...failures].map(([, error = '', statement = '']) => `"${statement}" failed: ${error}`),
   ];
@@ -93,45 +98,6 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
 async function runToEnd(session: Session, script: string): Promise<void> {
   session.end.throwIfAborted();
   await runSql({ ...session, end: noCancellation.end }, script);
-}
-
-/** The database has nothing of the owner's yet, which their scripts could call. @returns warnings */
-async function createExtensions({ contents }: Dump, superuser: Session, owner: string): Promise<string[]> {
-  const available = await readRows<{ name: string; version: string; trusted: boolean }>(
-    superuser,
-    'select name, version, superuser and trusted as trusted from pg_available_extension_versions',
-  );
-  const { extensions, usersSchemas } = contents;
-  const lacking = extensions.filter(({ name }) => !available.some((one) => one.name === name)).map(({ name }) => name);
-  if (lacking.length > 0)
-    throw new UserError(`the servers lack the extensions ${lacking.join(', ')}; add their packages, and deploy`);
-  const updated = extensions.filter(
-    ({ name, version }) => !available.some((one) => one.name === name && one.version === version),
-  );
-  const statements = extensions.flatMap((extension) => {
-    const { name, schema, version } = extension;
-    const exact = updated.includes(extension) ? '' : `version ${literal(version)}`;
-    const isOwners = extension.isUsers && available.every((one) => one.name !== name || one.trusted);
-    const create = `create extension if not exists ${quoted(name)} schema ${quoted(schema)} ${exact}`;
-    return [
-      ...(schema === 'pg_catalog' ? [] : [`create schema if not exists ${quoted(schema)}`]),
-      ...(isOwners ? [`set role ${quoted(owner)}`, create, 'reset role'] : [create]),
-      ...(name === 'timescaledb' ? [`alter database ${String(superuser.database)} set ${restoring} = on`] : []),
-    ];
-  });
-  const handOver = usersSchemas.map((schema) => `alter schema ${quoted(schema)} owner to ${quoted(owner)}`);
-  const grant = `grant all on database ${String(superuser.database)} to ${quoted(owner)}`;
-  await runSql(superuser, ['begin', grant, ...statements, ...handOver, stopJobsSql(owner), 'commit'].join(';\n'));
-  const absent = await readRows<{ name: string }>(
-    superuser,
-    `select name from unnest(array[${contents.extensionTables.map(literal).join(', ')}]::text[]) name where to_regclass(name) is null`,
-  );
-  return [
-    ...updated.map(({ name, version }) => `the servers lack version ${version} of ${name}; the copy has theirs`),
-    ...absent.map(
-      ({ name }) => `the copy lacks ${name} and its rows: it is part of an extension, which does not create it`,
-    ),
-  ];
 }
 
 /**
@@ -145,35 +111,15 @@ function adoptLargeObjectsSql(formerOwner: string, owner: string): string {
      where (rolsuper or rolname = ${literal(formerOwner)}) and rolname <> ${literal(owner)} \\gexec`;
 }
 
-/** Lets the owner fill the schemas and the tables of extensions. @returns the objects whose rights are to be revoked */
-async function lendRights({ contents }: Dump, superuser: Session, owner: string): Promise<string[]> {
-  const filled = `array[${contents.filledSchemas.map(literal).join(', ')}]::name[]`;
-  const grants = await readRows<{ rights: string; object: string }>(
-    superuser,
-    `select case when nspname = any (${filled}) then 'all' else 'usage' end as rights, format('schema %I', nspname) as object
-       from pg_namespace where nspname !~ '^pg_' and nspname <> 'information_schema' and pg_get_userbyid(nspowner) <> ${literal(owner)}
-     union all
-     select case when relkind = 'S' then 'all'
-                 -- a trigger may turn the insert into an update
-                 when c.oid in (select tgrelid from pg_trigger where not tgisinternal) then 'select, insert, update, references'
-                 else 'select, insert, references' end,
-            format('table %s', c.oid::regclass)
-       from pg_class c where c.oid in (select unnest(extconfig) from pg_extension)`,
-  );
-  await runSql(
-    superuser,
-    grants.map(({ rights, object }) => `grant ${rights} on ${object} to ${quoted(owner)};`).join(''),
-  );
-  return grants.map(({ object }) => object);
-}
-
 function settingsSql(database: string, dump: Dump): string {
   const lines = dump.database.settings.filter((line) => !line.startsWith(`${restoring}=`));
-  const statements = lines.map((line) => {
-    const [name, value] = [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)];
-    return `alter database ${database} set ${quoted(name)} = ${elementsOf(name, value).map(literal).join(', ')};`;
-  });
-  return statements.join('\n');
+  return lines.map((line) => `alter database ${database} ${setClause(line)};`).join('\n');
+}
+
+/** @param line as pg_db_role_setting has it: `name=value` */
+export function setClause(line: string): string {
+  const [name, value] = [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)];
+  return `set ${quoted(name)} = ${elementsOf(name, value).map(literal).join(', ')}`;
 }
 
 /** The rename fails if a database has got that name meanwhile. */

@@ -106,16 +106,16 @@ export function expectLocks(wide: readonly WideObject[], loaded: ReadonlySet<str
 }
 
 /**
- * Analyzes the tables of the current role. The statistics of a parent as a whole take a lock for each of its partitions or
+ * Analyzes the tables that meet `condition`. The statistics of a parent as a whole take a lock for each of its partitions or
  * children. They are not worth more than half of the places, so only the parts of a larger table are analyzed.
  */
-export const analyzeSql = `
+export const analyzeSql = (condition: string) => `
   with recursive tree (root, id) as (
     select inhparent, inhrelid from pg_inherits union select root, inhrelid from tree join pg_inherits on inhparent = id
   ), wide as (
     select root from tree group by root having count(*) > (select "perProcess" * processes / 2 from (${lockTableSql}) lock_table)
   )
   select format('analyze %s', oid::regclass) from pg_class c
-   where relkind in ('r', 'p', 'm') and pg_has_role(relowner, 'usage') and oid not in (table wide)
+   where relkind in ('r', 'p', 'm') and ${condition} and oid not in (table wide)
      -- a partition is analyzed with its parent
      and (not relispartition or (select inhparent from pg_inherits where inhrelid = c.oid) in (table wide)) \\gexec`;
