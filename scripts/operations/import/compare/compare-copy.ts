@@ -24,15 +24,28 @@ type Comparison = Pick<Import, 'staging' | 'primary' | 'jobs' | 'report'> & {
 
 const shownDifferences = 20;
 
+export class CopyDiffersError extends UserError {
+  /** @param tables all whose rows differ, a partitioned one by its topmost table. Empty if the definitions differ */
+  constructor(
+    differences: readonly string[],
+    readonly tables: readonly string[] = [],
+  ) {
+    const more = differences.length - shownDifferences;
+    const lines = [...differences.slice(0, shownDifferences), ...(more > 0 ? [`and ${more} more`] : [])];
+    super(['the copy differs from the old database:', ...lines.map((line) => `  ${terminalLine(line)}`)].join('\n'));
+  }
+}
+
 /**
  * @param options.snapshot the old database is read as it was then. No snapshot holds for sequences, so they may be ahead
- * @throws UserError that names what differs; InterruptedError
+ * @throws CopyDiffersError; UserError if a side cannot be read; InterruptedError
  */
 export async function compareCopy(run: Comparison, { snapshot }: { snapshot?: string } = {}): Promise<Compared> {
   return run.report.step('comparing the copy with the old database', async (progress) => {
     const [oldSession, copySession] = [run.workspace.old, await run.primary(run.staging)];
     const [old, copy] = await Promise.all([readInventory(oldSession, snapshot), readInventory(copySession)]);
-    expectNone(differingDefinitions(old, copy));
+    const ofDefinitions = differingDefinitions(old, copy);
+    if (ofDefinitions.length > 0) throw new CopyDiffersError(ofDefinitions);
 
     const { searchPath } = old;
     const sideOf = (name: string, side: Side, inventory: Inventory) => {
@@ -47,11 +60,14 @@ export async function compareCopy(run: Comparison, { snapshot }: { snapshot?: st
     const sequences = compared.filter(({ kind }) => kind === 'sequence');
     const tables = [...new Set(compared.filter(({ kind }) => kind === 'table').map(({ root }) => root))];
     const pairOf = (key: string) => [totalOf(before.totals, key), totalOf(after.totals, key)] as const;
-    expectNone([
-      ...tables.flatMap((table) => differingSums(`the rows of ${table}`, ...pairOf(table))),
+    const ofRows = (table: string) => differingSums(`the rows of ${table}`, ...pairOf(table));
+    const differences = [
+      ...tables.flatMap(ofRows),
       ...sequences.flatMap((one) => differingSequence(one, ...pairOf(one.name), snapshot !== undefined)),
       ...differingSums(largeObjects, ...pairOf(largeObjects)),
-    ]);
+    ];
+    const differing = tables.filter((table) => ofRows(table).length > 0);
+    if (differences.length > 0) throw new CopyDiffersError(differences, differing);
     const rows = tables.reduce((sum, table) => sum + Number(totalOf(before.totals, table)[0]), 0);
     return { tables: tables.length, rows, sequences: sequences.length };
   });
@@ -111,13 +127,4 @@ function differingSequence({ name, direction }: Relation, old: Sums, copy: Sums,
   if (isEqual || (mayBeAhead && (direction === 0 || lead > 0n))) return [];
   const shown = ([value, isCalled]: Sums) => (isCalled === 1n ? `at ${value}` : `before ${value}`);
   return [`sequence ${name} is ${shown(copy)} in the copy, and ${shown(old)} in the old database`];
-}
-
-function expectNone(differences: readonly string[]): void {
-  if (differences.length === 0) return;
-  const more = differences.length - shownDifferences;
-  const lines = [...differences.slice(0, shownDifferences), ...(more > 0 ? [`and ${more} more`] : [])];
-  throw new UserError(
-    ['the copy differs from the old database:', ...lines.map((line) => `  ${terminalLine(line)}`)].join('\n'),
-  );
 }
