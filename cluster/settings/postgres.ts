@@ -317,6 +317,12 @@ export function hasLogicalReplication(environment: readonly string[]): boolean {
   return variableIn(environment, 'PGRAFT_LOGICAL_REPLICATION') === 'on';
 }
 
+/** pgraft's background workers, as in images/server/pgraft/server/module.c, and PostgreSQL's launcher of logical replication. */
+export function ownWorkers(environment: readonly string[], settings: Readonly<Record<string, string>> = {}): number {
+  const hasLauncher = Number(settings['max_logical_replication_workers']) !== 0;
+  return 3 + Number(hasLogicalReplication(environment)) + Number(hasLauncher);
+}
+
 function variableIn(environment: readonly string[], name: string): string {
   return environment.find((variable) => variable.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
 }

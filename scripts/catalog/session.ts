@@ -33,7 +33,7 @@ const settings = {
   lock_timeout: '20s',
 };
 
-const unrecorded = {
+export const unrecorded = {
   log_statement: 'none',
   log_min_error_statement: 'panic',
   log_min_duration_statement: '-1',

@@ -12,12 +12,6 @@ export type Count =
   | { readonly kind: 'counted'; readonly workers: number }
   | { readonly kind: 'no-start' | 'no-answer'; readonly problem: string };
 
-/** pgraft's, as in images/server/pgraft/server/module.c, and PostgreSQL's launcher of logical replication. */
-export function ownWorkers({ environment, settings }: WorkerSetup): number {
-  const hasLauncher = Number(settings['max_logical_replication_workers']) !== 0;
-  return 3 + Number(hasLogicalReplication(environment)) + Number(hasLauncher);
-}
-
 /** The default library has no worker, so most clusters need no container for the count. */
 export function hasOtherLibraries({ environment }: Pick<WorkerSetup, 'environment'>): boolean {
   return librariesIn(environment).some((library) => library !== 'pg_stat_statements');

@@ -3,13 +3,13 @@
  * the trial passes. Parallel queries are not counted: they run without workers too.
  */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { restartSettingsIn, workerLimitIn } from '../../../cluster/settings/postgres.js';
+import { ownWorkers, restartSettingsIn, workerLimitIn } from '../../../cluster/settings/postgres.js';
 import type { ClusterObjects, Container, Docker } from '../../access/docker.js';
 import { activeEngines } from '../../access/engines.js';
 import type { ServerFacts } from '../../access/server-facts.js';
 import type { Findings } from '../../preflight/findings.js';
 import { declaredSettings } from '../settings/declared-settings.js';
-import { countRegistered, hasOtherLibraries, jobWorkers, ownWorkers, type WorkerSetup } from './count-workers.js';
+import { countRegistered, hasOtherLibraries, jobWorkers, type WorkerSetup } from './count-workers.js';
 
 interface Existing extends Pick<ClusterObjects, 'containers' | 'volumes'> {
   /** Of the primary, or else of another server; undefined if none answers. */
@@ -29,7 +29,7 @@ export async function checkWorkerRoom(
   const altered = facts?.files.filter(({ file }) => file.endsWith('/postgresql.auto.conf')) ?? [];
   const setup = { ...cluster.server, settings: { ...valuesOf(altered), ...declaredSettings(cluster) } };
   const limit = workerLimitIn(setup.environment);
-  const own = ownWorkers(setup);
+  const own = ownWorkers(setup.environment, setup.settings);
   const { registered, ...findings } = await countDeclared(setup, isBuilt, docker);
   const workers = own + (registered ?? 0) + jobWorkers(setup);
   const subscriptions = facts?.subscriptions ?? 0;
@@ -79,7 +79,10 @@ async function haveShortage(
   for (const { container, image = '', environment = [] } of containers) {
     const setup = { image, environment, settings: { ...settings, ...restartSettingsIn(environment) } };
     const count = await countRegistered(setup, docker.engineOf(container));
-    const workers = ownWorkers(setup) + (count.kind === 'counted' ? count.workers : 0) + jobWorkers(setup);
+    const workers =
+      ownWorkers(setup.environment, setup.settings) +
+      (count.kind === 'counted' ? count.workers : 0) +
+      jobWorkers(setup);
     const lacking = workers - workerLimitIn(environment);
     if (workers < declared.workers || lacking < declared.workers - declared.limit) return false;
   }
