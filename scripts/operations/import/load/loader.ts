@@ -28,7 +28,7 @@ function ifLoader(run: Pick<Import, 'id'>, ...statements: readonly string[]): st
 
 const lockSql = (run: Pick<Import, 'id'>) => `
   ${ifLoader(run, `alter role ${loaderName(run)} nologin nosuperuser password null`)}
-  select from pg_stat_activity where usename = '${loaderName(run)}' and pg_terminate_backend(pid, 30000) is null;`;
+  do $$ begin perform pg_terminate_backend(pid, 30000) from pg_stat_activity where usename = '${loaderName(run)}'; end $$;`;
 
 /** For a session in the staging database, or in any other once that is gone. */
 export function dropLoaderSql(run: Pick<Import, 'id'>): string {
