@@ -1,4 +1,4 @@
-/** `restore --database` in a user's own app, refused and interrupted. cluster/move-in has the guide's steps. */
+/** `restore --database` in a user's own app, refused and interrupted. restore-extended.test.ts has the guide's steps. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';

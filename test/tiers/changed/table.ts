@@ -164,7 +164,7 @@ export const table: readonly Row[] = [
       'scripts/commands/backup*.ts',
       'scripts/commands/restore.ts',
     ],
-    'cluster/backups cluster/disaster cluster/harmless-copy cluster/last-wal cluster/lived-in cluster/lost-archive cluster/move-in/and-back cluster/recipients cluster/restore-database cluster/walk faults/backups hosts/move hosts/restore-database',
+    'cluster/backups cluster/disaster cluster/harmless-copy cluster/last-wal cluster/lived-in cluster/lost-archive cluster/moving cluster/recipients cluster/restore-database cluster/restore-extended cluster/walk faults/backups hosts/move hosts/restore-database',
   ),
   {
     paths: [

@@ -47,7 +47,7 @@ export const suites: readonly Suite[] = [
   {
     name: 'backups',
     tests: [
-      ...inside('cluster', 'backups disaster/construct-s3 disaster/standalone-folder last-wal move-in/and-back'),
+      ...inside('cluster', 'backups disaster/construct-s3 disaster/standalone-folder last-wal restore-extended'),
       ...inside('cluster', 'disaster/aged-bucket disaster/seaweedfs harmless-copy recipients restore-database'),
       ...inside('extension/restore', 'bundles damage many-tables one-database'),
       ...inside('faults/backups', 'recovery-files verified-files wal-queue'),
@@ -82,6 +82,7 @@ export const suites: readonly Suite[] = [
     ],
   },
   { name: 'heartbeat', tests: ['cluster/heartbeat', 'hosts/heartbeat'] },
+  { name: 'moving', tests: ['cluster/moving'] },
   { name: 'machines', tests: ['hosts/systemd'] },
   { name: 'drill', tests: ['cluster/drill', 'hosts/drill'] },
   { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
@@ -150,7 +151,7 @@ export const suites: readonly Suite[] = [
     name: 'restores',
     tests: [
       ...inside('cluster/disaster', 'construct-folder standalone-s3 tls'),
-      ...inside('cluster', 'archive-keys move-in/move-in'),
+      'cluster/archive-keys',
       ...inside('faults/backups', 'archive-record store-mistakes wrong-store'),
     ],
   },

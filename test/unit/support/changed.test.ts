@@ -98,7 +98,7 @@ describe('the selection', () => {
   it('has the test that types a page, or names its suite', () => {
     expect(select('docs/reference/sql.md').tests).toContain('extension/server/sql-manual.test.ts');
     expect(select('docs/guide/production.md').rows).toContain('machines');
-    expect(select('docs/guide/move-in.md')).toMatchObject({ rows: ['backups', 'lived-in', 'restores'] });
+    expect(select('docs/guide/move-in.md')).toMatchObject({ rows: ['lived-in'] });
   });
 
   it('names the suites that cover a change', () => {

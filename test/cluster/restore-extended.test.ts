@@ -1,27 +1,26 @@
-/** A database with extensions moves in, loses tables, and gets them back, all as the guide says. The tests follow each other. */
+/** A database with extensions loses tables, and gets them back, all as the guide says. The tests follow each other. */
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { ClusterProject } from '../../support/cluster-project.js';
-import { condaEnvironment } from '../../support/conda.js';
-import { eventually } from '../../support/eventually.js';
+import { ClusterProject } from '../support/cluster-project.js';
+import { condaEnvironment } from '../support/conda.js';
+import { eventually } from '../support/eventually.js';
 import {
   ensureImageWithPackages,
   extendedContents,
   extendedDatabase,
   packages,
   watchfulCode,
-} from '../../support/extended-database.js';
-import { blockIn, withProgram } from '../../support/page-blocks.js';
-import { addressFormat, docker, dockerLines, mustRun, run } from '../../support/shell.js';
+} from '../support/extended-database.js';
+import { blockIn, withProgram } from '../support/page-blocks.js';
+import { addressFormat, docker, dockerLines, mustRun, run } from '../support/shell.js';
 
 const deadline = 10 * 60_000;
 vi.setConfig({ testTimeout: deadline, hookTimeout: 2 * deadline });
 
-const [moveIn, backups] = ['guide/move-in.md', 'guide/backups.md'];
-const prepared = JSON.parse(blockIn(moveIn, 'Prepare', 'json')) as { databases: object };
+const backups = 'guide/backups.md';
 const context = {
-  ...prepared,
-  databases: { ...prepared.databases, maps: { owner: 'shop' } },
+  roles: { shop: {}, analyst: { readOnly: ['shop'] } },
+  databases: { shop: { owner: 'shop' } },
   backup: { schedule: 'never' },
   packages,
   preloadLibraries: ['timescaledb', 'pg_cron'],
@@ -54,9 +53,6 @@ async function type(page: string, headings: readonly string[], edit = (script: s
   return output;
 }
 
-const from = (database: string) => (script: string) =>
-  script.replace(/^OLD=.*/m, `OLD='${oldUrl(database)}'`).replaceAll(/(dbname=|database )shop/g, `$1${database}`);
-
 /** The temporary volumes and containers of restores. */
 async function leftovers(): Promise<string[]> {
   const volumes = await dockerLines('volume', 'ls', '--quiet', '--filter', `name=${project.prefix}-restoring`);
@@ -70,45 +66,22 @@ beforeAll(async () => {
   await project.mustStart({}, { deadline });
   const start = `initdb -D /tmp/old -U postgres --auth scram-sha-256 --pwfile <(echo former) --no-sync &&
     echo 'host all all all scram-sha-256' >>/tmp/old/pg_hba.conf &&
-    exec postgres -D /tmp/old -c listen_addresses='*' -c wal_level=logical -c log_replication_commands=on -c fsync=off \
-      -c shared_preload_libraries=timescaledb -c timescaledb.max_background_workers=0`;
+    exec postgres -D /tmp/old -c listen_addresses='*' -c wal_level=logical -c log_replication_commands=on -c fsync=off`;
   const place = ['--name', project.container('old'), '--network', `${project.prefix}-network`, '--no-healthcheck'];
   await docker('run', '--detach', ...place, '--entrypoint', 'bash', image, '-c', start);
   oldAddress = await docker('inspect', '-f', addressFormat, project.container('old'));
   await eventually('the old server', async () => psql(oldUrl('postgres'), 'select 1'), Boolean, 120_000);
-  const made = ['shop', 'maps', 'feed'].map((name) => `create database ${name} owner shop;`).join('');
-  await psql(oldUrl('postgres'), `create role shop; ${made}`);
+  await psql(oldUrl('postgres'), 'create database feed');
+  await mustRun('docker', ['exec', project.container(await project.primary()), 'psql', '-c', extendedDatabase, 'shop']);
+  const extensions = ['postgis', 'postgis_topology', { name: 'pg_partman', schema: 'partman' }];
+  project.configure({ ...context, databases: { shop: { owner: 'shop', extensions } } });
+  await project.mustStart({}, { deadline });
+  contents = await inShop(extendedContents);
+  expect(contents).toMatch(/^0\|80\|.*\n1\|16001\|/);
 });
 afterAll(async () => {
   await run('docker', ['rm', '--force', '--volumes', project.container('old')]);
   await project.close();
-});
-
-describe('a database moves in', () => {
-  it('by subscription, with PostGIS and its topology', async () => {
-    const topology = `create extension postgis_topology cascade; insert into spatial_ref_sys (srid) values (990001);
-      select topology.CreateTopology('roads', 4326)`;
-    await psql(oldUrl('maps'), topology);
-    const steps = ['1. Subscribe', '2. Wait for the copy', '3. Stop the writes and compare', '4. Cut over'];
-    await type(moveIn, ['Prepare', 'Load as the superuser', ...steps], from('maps'));
-    const facts =
-      'select name, last_value, (select count(*) from spatial_ref_sys) from topology.topology, topology.topology_id_seq';
-    expect(await project.sqlAtPrimary(facts, 'maps')).toBe(await psql(oldUrl('maps'), facts));
-  });
-
-  it('by dump, with partitions, a hypertable and extensions in their own schemas', async () => {
-    await psql(oldUrl('shop'), extendedDatabase);
-    contents = await psql(oldUrl('shop'), extendedContents);
-    expect(contents).toMatch(/^0\|80\|.*\n1\|16001\|/);
-    await type(moveIn, ['Prepare', 'Load as the superuser', 'With TimescaleDB'], from('shop'));
-    await project.mustStart({}, { deadline });
-    const write = 'begin; with gone as (delete from events returning 1) select count(*) from gone; rollback';
-    expect(await psql(await urlOf('web', 'shop'), write)).toBe('80');
-    const declared = JSON.parse(blockIn(moveIn, 'Declare the extensions', 'json')) as { databases: object };
-    project.configure({ ...context, databases: { ...context.databases, ...declared.databases } });
-    await project.mustStart({}, { deadline });
-    expect(await psql(await urlOf('shop', 'shop'), extendedContents)).toBe(contents);
-  });
 });
 
 describe('restore --database', () => {

@@ -1,0 +1,15 @@
+/** `import` as a user types it. All cases share one cluster, and each can run alone: choose it with `-t`. */
+import { bothWays } from './both-ways.js';
+import { extensions } from './extensions.js';
+import { kills } from './killed.js';
+import { refusals } from './refusals.js';
+import { safety } from './safety.js';
+import { Site } from './site.js';
+
+const site = new Site();
+
+bothWays(site);
+refusals(site);
+safety(site);
+kills(site);
+extensions(site);
