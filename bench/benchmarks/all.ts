@@ -3,6 +3,7 @@ import type { Benchmark } from '../kit.js';
 import { bucket } from './bucket.js';
 import { clone } from './clone.js';
 import { commands } from './commands.js';
+import { importing } from './import.js';
 import { loads } from './loads.js';
 import { majorUpgrade } from './major-upgrade.js';
 import { outage } from './outage.js';
@@ -32,6 +33,7 @@ export const benchmarks: readonly Benchmark[] = [
   pooler,
   session,
   verify,
+  importing,
   majorUpgrade,
   tls,
 ];

@@ -41,7 +41,11 @@ export function kills(site: Site): void {
       await move.asOldOwner(small);
       await killed(move, inCopy);
       await killed(move, afterCommit);
-      await expectFinishedBy(move);
+      // the applications may be writing to the new database by now, so the repetition must not copy again
+      await move.inNew("insert into visits values ('after the commit', 1)");
+      await move.import();
+      expect(await move.inNew("delete from visits where page = 'after the commit' returning hits")).toBe('1');
+      await move.expectMoved();
     });
   });
 
@@ -66,17 +70,8 @@ export function kills(site: Site): void {
       await move.import('--subscribe');
       await killed(move, atLockOut, '--cut-over');
       await killed(move, afterCommit, '--cut-over');
-      await move.command([move.url, '--yes', '--abandon']);
-      await move.expectLockedOut();
-      await expectFinishedBy(move, '--cut-over');
+      await move.failingImport('--abandon');
+      await move.expectMoved();
     });
   });
-}
-
-/** The applications may be writing to the new database by now, so the repetition must not copy again. */
-async function expectFinishedBy(move: Move, ...flags: string[]): Promise<void> {
-  await move.inNew("insert into visits values ('after the commit', 1)");
-  await move.import(...flags);
-  expect(await move.inNew("delete from visits where page = 'after the commit' returning hits")).toBe('1');
-  await move.expectMoved();
 }

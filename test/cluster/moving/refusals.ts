@@ -56,7 +56,7 @@ export function refusals(site: Site): void {
         });
         await terminal.until('the prompt', (shown) => /password/i.test(shown), wide);
         terminal.type(`${move.old.password}\r`);
-        await terminal.until('the question', (shown) => /type |\[y\/n\]/i.test(shown), 3 * wide);
+        await terminal.until('the question', (shown) => shown.includes('[y/N]'), 3 * wide);
         expect(await move.asOldOwner('select 1')).toBe('1');
         terminal.type(`${text}\r`);
         const status = await terminal.end(5 * wide);

@@ -35,7 +35,7 @@ export function safety(site: Site): void {
       const expectUnchanged = await move.remember();
       const { status, output } = await move.held([], async () => {
         await move.expectLockedOut();
-        await move.inOld("update visits set hits = 1 where page = 'cart'");
+        await move.inOld("begin read write; update visits set hits = 1 where page = 'cart'; commit");
       });
       expect(status, output).toBe(1);
       expect(output).toContain('visits');
@@ -52,7 +52,7 @@ export function safety(site: Site): void {
       expect(await move.failingImport('--cut-over')).toContain('orders');
       expect(await move.inNew("select to_regclass('orders')")).toBe('');
 
-      await move.asOldOwner("update orders set note = 'repaired' where id = 7; insert into orders default values");
+      await move.asOldOwner('insert into orders default values');
       await move.import('--cut-over');
       await move.expectMoved();
     });
