@@ -11,7 +11,7 @@ import { someOf } from '../../../preflight/findings.js';
 import type { Import } from '../types.js';
 import { copyAgain, resume } from './control.js';
 import { failureText, lastingFailure, readFailures, type Failure } from './failures.js';
-import { moveByDump, subscriptionName } from './names.js';
+import { startOver, subscriptionName } from './names.js';
 import { expectIntact, movement, progressLine, readSlots, readSubscription, withoutSlot } from './progress.js';
 import type { Slots, Subscription } from './progress.js';
 import { expectSameSchema } from './schema.js';
@@ -134,7 +134,7 @@ class Follower {
     }
     throw new UserError(
       `the subscription fails again and again: ${terminalLine(failureText(failure))}; ${commandName('logs')} has the details. ` +
-        `Remove the cause and run this command again, or run it with --abandon, and ${moveByDump}`,
+        `Remove the cause and run this command again. If that is not possible, ${startOver}, or move by dump`,
     );
   }
 

@@ -67,9 +67,11 @@ export async function expectSameSchema(run: Import): Promise<void> {
   if (noted === undefined)
     throw new UserError(`the old server has lost the role ${readerName(run)}, or its comment; ${startOver}`);
   const changes = changesBetween(noted, now);
-  if (changes.length > 0)
-    throw new UserError(
-      `the old database's schema has changed since it was copied, and a subscription carries only rows: ${terminalLine(someOf(changes))}; ` +
-        `take that change back on the old server, or ${startOver}`,
-    );
+  if (changes.length === 0) return;
+  // the slot still has the rows that were written while a table had other columns, so taking such a change back is no help
+  const onlyNew = changes.every((change) => change.endsWith(' is new'));
+  throw new UserError(
+    `the old database's schema has changed since it was copied, and a subscription carries only rows: ${terminalLine(someOf(changes))}; ` +
+      `${onlyNew ? 'drop what is new if you do not need it, or ' : ''}${startOver}, and run no migration until the cut-over`,
+  );
 }
