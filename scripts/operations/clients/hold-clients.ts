@@ -6,6 +6,7 @@ import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { answeringObjects, type ClusterObjects, type Pooler } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import type { NodeView } from '../../access/view.js';
+import { serverNameFor } from '../../access/pool-backends.js';
 import { ofPooler, runIn, type PoolerCommand } from '../../access/image/client.js';
 import {
   awaitMigrations,
@@ -15,13 +16,7 @@ import {
   spareShortMigrations,
   type Obstacle,
 } from './await-migrations.js';
-import {
-  endPoolTransactions,
-  readPoolSessions,
-  serverNameFor,
-  type PoolOnServer,
-  type PoolSession,
-} from './pool-sessions.js';
+import { endPoolTransactions, readPoolSessions, type PoolOnServer, type PoolSession } from './pool-sessions.js';
 
 /** Milliseconds. */
 const deadlines = { command: 15_000, openTransactions: 30_000 };

@@ -1,13 +1,12 @@
 /** The sessions that a transaction pool has on a server. Those of the session address and of replication are not among them. */
-import { UnreachableError } from '../../access/docker-errors.js';
-import type { Docker, Pooler } from '../../access/docker.js';
+import type { Pooler } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import { shortDeadline } from '../../access/patience.js';
 import type { NodeView } from '../../access/view.js';
-import { ofPooler, runIn } from '../../access/image/client.js';
+import { backendsOf } from '../../access/pool-backends.js';
 
 /** Milliseconds. A termination has to fit into a hold. */
-const deadlines = { command: 5_000, termination: 3_000 };
+const deadlines = { termination: 3_000 };
 
 export interface PoolOnServer {
   /** With `hosts`, the pool has one on each machine. */
@@ -41,11 +40,6 @@ export async function endPoolTransactions(live: Live, pool: PoolOnServer, second
   return rows.filter(({ ended }) => ended === true).map(({ who }) => String(who));
 }
 
-/** The name by which `pooler` knows the server. Undefined if that cannot be told, because its machine does not answer. */
-export function serverNameFor({ machine }: Pooler, node: PoolOnServer['node']): string | undefined {
-  return machine === undefined ? node.container : node.endpoint?.host;
-}
-
 async function ask(
   { docker, sql }: Live,
   { poolers, node }: PoolOnServer,
@@ -59,23 +53,6 @@ async function ask(
   const address = answers[0]?.address;
   if (processes.length === 0 && address === undefined) return [];
   return sql.query(node.endpoint, text, { values: [processes, address ?? null, ...values], ...waiting });
-}
-
-async function backendsOf(
-  pooler: Pooler,
-  node: PoolOnServer['node'],
-  docker: Docker,
-): Promise<{ processes: readonly string[]; address?: string | undefined }> {
-  const command = ofPooler('backends', serverNameFor(pooler, node) ?? '');
-  try {
-    const { ok, stdout, code } = await runIn(docker, pooler.container, command, { deadline: deadlines.command });
-    // An older pooler lacks the command. It has no session address either, so all sessions from its address are the pool's.
-    const address = code === 'unsupported' ? pooler.addresses?.[0] : undefined;
-    return { processes: ok ? (stdout.match(/\d+/g) ?? []) : [], address };
-  } catch (error) {
-    if (pooler.machine === undefined || !(error instanceof UnreachableError)) throw error;
-    return { processes: [] };
-  }
 }
 
 /**
