@@ -84,7 +84,9 @@ const accessLayer = {
 
 /** The folders of scripts/, from the lowest. Each imports only those before it. */
 const folders =
-  'lib state access preflight catalog status verify plan migrations operations app init hooks commands'.split(' ');
+  'lib state access preflight catalog status diagnose verify plan migrations operations app init hooks commands'.split(
+    ' ',
+  );
 
 /** Every folder may meet what an old release has left, so each may import this one. */
 const openFolder = 'migrations';

@@ -15,6 +15,7 @@ const deploying = {
 
 const watching = {
   status: "show whether the cluster is healthy, and each server's role and lag",
+  diagnose: 'say why the database is slow, and how to end that',
   url: 'print the URL with which an application connects',
   psql: 'open psql on the primary, as the superuser',
   logs: "show the servers' logs, in the order of time",

@@ -19,6 +19,7 @@ interface Subcommand {
 const subcommands: Readonly<Record<keyof typeof commands | 'demote', () => Promise<Subcommand>>> = {
   start: async () => import('./commands/start.js'),
   status: async () => import('./commands/status.js'),
+  diagnose: async () => import('./commands/diagnose.js'),
   url: async () => import('./commands/url.js'),
   psql: async () => import('./commands/psql.js'),
   logs: async () => import('./commands/logs.js'),

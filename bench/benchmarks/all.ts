@@ -4,6 +4,7 @@ import { bucket } from './bucket.js';
 import { clone } from './clone.js';
 import { commands } from './commands.js';
 import { importing } from './import.js';
+import { diagnose } from './diagnose.js';
 import { loads } from './loads.js';
 import { majorUpgrade } from './major-upgrade.js';
 import { outage } from './outage.js';
@@ -34,6 +35,7 @@ export const benchmarks: readonly Benchmark[] = [
   session,
   verify,
   importing,
+  diagnose,
   majorUpgrade,
   tls,
 ];

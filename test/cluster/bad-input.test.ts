@@ -101,6 +101,7 @@ describe('bad input is refused before anything is created:', () => {
     'psql',
     'url',
     'verify',
+    'diagnose',
   ])('npm run %s with Docker not running', async (command) => {
     const args = { destroy: ['--yes'], maintain: ['replica1'] }[command] ?? [];
     const env = { DOCKER_HOST: 'unix:///nowhere/docker.sock' };

@@ -67,5 +67,5 @@ export function useCatalogServer(name: string, { image = ensureImage, settings =
   const ask: Ask = async (user, database, text) =>
     outcomeOf({ ...endpoint, user, database, password: (await generatedPassword(user)) ?? byHand }, text);
 
-  return { container, endpoint, open, query, deploy, generatedPassword, ask };
+  return { container, superuserPassword: key, endpoint, open, query, deploy, generatedPassword, ask };
 }

@@ -41,6 +41,7 @@ export const commandModes: Readonly<Record<Command, Rules>> = {
   // it starts the servers that `promote` and `follow` need, whatever its steps do afterwards
   start: always,
   status: always,
+  diagnose: always,
   url: always,
   psql: always,
   logs: always,

@@ -8,8 +8,8 @@ import type { Step } from './step.js';
 const whoWhere = "select current_user || ' ' || pg_is_in_recovery()";
 
 export const looking: Step = {
-  title: 'status, url, psql, logs and targets show the cluster',
-  commands: ['status', 'url', 'psql', 'logs', 'targets'],
+  title: 'status, diagnose, url, psql, logs and targets show the cluster',
+  commands: ['status', 'diagnose', 'url', 'psql', 'logs', 'targets'],
   needs: 'serving',
   async take(team) {
     const [primary, servers] = [await team.primary(), await team.servers()];
@@ -19,6 +19,8 @@ export const looking: Step = {
       nodes: servers.map((container) => ({ container, postgres: { inRecovery: container !== primary } })),
       logicalSlots: { lost: [], slots: [{ survives: true }] },
     });
+
+    expect(await team.must('diagnose')).toContain(`No findings on ${servers.length} servers`);
 
     // as printed, with the CA in this folder
     expect(await outcomeOf(await team.must('url', '--session'), whoWhere)).toBe('app false');

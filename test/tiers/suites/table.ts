@@ -84,6 +84,7 @@ export const suites: readonly Suite[] = [
   { name: 'heartbeat', tests: ['cluster/heartbeat', 'hosts/heartbeat'] },
   { name: 'moving', tests: ['cluster/moving'] },
   { name: 'machines', tests: ['hosts/systemd'] },
+  { name: 'diagnosis', tests: ['cluster/diagnosis'] },
   { name: 'drill', tests: ['cluster/drill', 'hosts/drill'] },
   { name: 'changes', tests: inside('cluster', 'changes identity review tuned-list walk') },
   { name: 'images', tests: [...inside('cluster', 'package-file patching'), 'hosts/registry'] },

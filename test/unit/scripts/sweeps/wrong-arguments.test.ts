@@ -28,6 +28,7 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
   ['drill', ['--faults', '--step', 'cable'], 'Allowed choices are kill-primary, hang-primary'],
   ['drill', ['primary'], '"primary": too many arguments, this command takes none'],
   ['verify', ['replica1'], '"replica1": too many arguments, this command takes none'],
+  ['diagnose', ['--database', ''], 'give the name of a database'],
   ['verify', ['--repair'], "unknown option '--repair'"],
   ['recover', [''], server],
   ['recover', ['--force'], "unknown option '--force'"],

@@ -1,0 +1,72 @@
+/** How long npm run diagnose takes with many tables, and with many databases. */
+import { openSql } from '../../scripts/access/sql.js';
+import { superuserPassword } from '../../scripts/catalog/session.js';
+import type { Diagnosis } from '../../scripts/diagnose/diagnosis.js';
+import { FaultCluster } from '../../test/faults/fault-cluster.js';
+import { openCheckout } from '../../test/faults/verification/run-verify.js';
+import { eventually } from '../../test/support/eventually.js';
+import { deadline } from '../bulk.js';
+import { chooseCases } from '../choose.js';
+import { repeat, type Benchmark, type Series } from '../kit.js';
+
+const cases = [
+  { name: 'tables', databases: 1, tables: 10_000 },
+  { name: 'databases', databases: 100, tables: 20 },
+];
+
+/** Each table has a sequence in use, a TOAST table, and an unused index, for which every standby has to be asked. */
+const createTables = (count: number) => `
+  do $$ begin for n in 1..${count} loop
+    execute format('create table t%s (id serial primary key, note text); create index on t%1$s (note); insert into t%1$s default values', n);
+    if n % 100 = 0 then commit; end if;
+  end loop; end $$`;
+
+export const diagnose: Benchmark = {
+  name: 'diagnose',
+  about: 'npm run diagnose on three idle servers, with 10,000 tables and with 100 databases',
+  runs: 5,
+  cases: cases.map(({ name }) => name),
+  heeds: ['size'],
+  async measure({ runs, only, size = 1, signal }) {
+    const series: Series[] = [];
+    for (const one of chooseCases(cases, only)) {
+      const isOfTables = one.name === 'tables';
+      const databases = isOfTables ? 1 : Math.ceil(one.databases * size);
+      const tables = isOfTables ? Math.ceil(one.tables * size) : one.tables;
+      const cluster = await FaultCluster.form(3, {
+        dockerOptions: ['--env', 'PGRAFT_PRELOAD_LIBRARIES=pg_stat_statements'],
+      });
+      const scripts = openCheckout(cluster);
+      try {
+        const { endpoint } = await cluster.primary();
+        for (let number = 1; number <= databases; number += 1) {
+          signal.throwIfAborted();
+          await scripts.live.sql?.query(endpoint, `create database shop${number}`, { deadline });
+          const sql = openSql(superuserPassword(scripts.live), { database: `shop${number}` });
+          await sql.query(endpoint, createTables(tables), { deadline }).finally(() => {
+            sql.close();
+          });
+        }
+        const measureOnce = async () => {
+          signal.throwIfAborted();
+          const { stdout, output, milliseconds } = await scripts.npm('diagnose', '--json');
+          if (stdout === '') throw new Error(`npm run diagnose has failed:\n${output}`);
+          const { unusedIndexes, unchecked } = JSON.parse(stdout) as Diagnosis;
+          return { seconds: milliseconds / 1000, missed: databases * tables - unusedIndexes.length, unchecked };
+        };
+        await eventually('the standbys to have all databases', measureOnce, ({ missed }) => missed === 0, deadline);
+        const results = await repeat(runs, measureOnce);
+        const what = `${databases * tables} tables in ${databases === 1 ? 'one database' : `${databases} databases`}`;
+        const gaps = results.map(({ missed, unchecked }) => missed + unchecked.length);
+        series.push(
+          { what: `${what}: time`, unit: 's', limit: 10, values: results.map(({ seconds }) => seconds) },
+          { what: `${what}: indexes and checks that it has missed`, unit: 'count', limit: 0, values: gaps },
+        );
+      } finally {
+        scripts.close();
+        cluster.remove();
+      }
+    }
+    return series;
+  },
+};
