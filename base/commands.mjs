@@ -36,6 +36,10 @@ const backingUp = {
   restore: 'restore one database or a whole cluster from the backups',
 };
 
+const moving = {
+  import: 'move a database from another PostgreSQL server into the cluster',
+};
+
 const rotating = {
   'rotate-password': 'give a database role a new, generated password',
   'rotate-tls': "replace the cluster's TLS certificate and its private key",
@@ -58,6 +62,7 @@ const groups = {
   'Connect to it and watch it': watching,
   'Maintain and test the servers': maintaining,
   'Back up and restore': backingUp,
+  'Move a database in or out': moving,
   'Replace a secret': rotating,
   'Keep a standby cluster at a second site': standingBy,
   'Recover from a loss': recovering,
@@ -69,6 +74,7 @@ export const commands = {
   ...watching,
   ...maintaining,
   ...backingUp,
+  ...moving,
   ...rotating,
   ...standingBy,
   ...recovering,

@@ -1,5 +1,6 @@
 /** Asks the user at a terminal. */
-import { createInterface } from 'node:readline/promises';
+import { createInterface, type Interface } from 'node:readline/promises';
+import { Writable } from 'node:stream';
 import { InterruptedError } from './errors.js';
 
 /**
@@ -11,7 +12,23 @@ export async function ask(
   question: string,
   { output, interrupted }: { readonly output: NodeJS.WriteStream; readonly interrupted: string },
 ): Promise<string> {
-  const terminal = createInterface({ input: process.stdin, output });
+  return (await answerAt(createInterface({ input: process.stdin, output }), question, interrupted)).trim();
+}
+
+/** Like ask(), but the terminal does not show the answer, and its spaces are kept. */
+export async function askSecret(question: string, { output, interrupted }: Parameters<typeof ask>[1]): Promise<string> {
+  const nowhere = new Writable({
+    write: (_chunk, _encoding, done) => {
+      done();
+    },
+  });
+  // first, because this turns the terminal's own echo off
+  const terminal = createInterface({ input: process.stdin, output: nowhere, terminal: true });
+  output.write(question);
+  return answerAt(terminal, '', interrupted).finally(() => output.write('\n'));
+}
+
+async function answerAt(terminal: Interface, question: string, interrupted: string): Promise<string> {
   const given = terminal.question(question);
   // readline receives Ctrl-C as a key and not as a signal; Ctrl-D closes the input without an answer
   const givenUp = new Promise<never>((_, reject) => {
@@ -21,7 +38,7 @@ export async function ask(
     terminal.once('SIGINT', end).once('close', end);
   });
   try {
-    return (await Promise.race([given, givenUp])).trim();
+    return await Promise.race([given, givenUp]);
   } finally {
     terminal.close();
   }

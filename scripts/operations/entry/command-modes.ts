@@ -61,6 +61,7 @@ export const commandModes: Readonly<Record<Command, Rules>> = {
   backups: always,
   restore: always,
   'restore --database': withPrimary('to take the database'),
+  import: withPrimary('to take the database'),
   follow: withCluster,
   // a cluster that serves may have a promotion to finish
   promote: { ...withCluster, demoted: { refusal: 'so there is nothing to promote' } },

@@ -1,4 +1,5 @@
 /** Reads the old server's URL. Pure. */
+import { shownName } from '../../../cluster/catalog.js';
 import { addressOf } from '../../../cluster/endpoints.js';
 import { cut } from '../../lib/command-line.js';
 import { orUndefined, UserError } from '../../lib/errors.js';
@@ -27,7 +28,7 @@ const example = 'postgresql://postgres@old.example.com:5432/shop';
 /** No error repeats the URL, because a malformed one may have a password anywhere. @throws UserError */
 export function parseAddress(text: string): OldAddress {
   const refusal = (cause: string) => new UserError(`the old server's URL ${cause}; write it as ${example}`);
-  if (/^[^/]*\/\/[^@]*:.*@|[?&\s](ssl)?password=/s.test(text))
+  if (/^[^/]*\/\/[^/]*:.*@|(^|[?&\s])(ssl)?password\s*=/s.test(text))
     throw new UserError(
       "the old server's URL has a password, which every user of this computer could read in the process list; " +
         'leave it out, and type it when you are asked, or put it into the variable PGPASSWORD',
@@ -58,6 +59,11 @@ export function parseAddress(text: string): OldAddress {
   });
   const user = decoded(url.username) || 'postgres';
   return { host, port: Number(url.port || 5432), user, database, parameters: Object.fromEntries(parameters) };
+}
+
+/** The old database as messages name it. */
+export function oldText(address: OldAddress): string {
+  return `database ${shownName(address.database)} at ${serverText(address)}`;
 }
 
 /** The old server as messages name it. */

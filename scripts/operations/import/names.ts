@@ -27,4 +27,7 @@ export const applicationName = ({ id }: Pick<Import, 'id'>) => `pgraft-cluster i
 /** A role of the cluster that exists from the commit point until the old server is cleaned. */
 export const commitMark = ({ id }: Pick<Import, 'id'>) => `pgraft_imported_${id}`;
 
+/** The declared database, from the commit point until it is dropped. */
+export const replacedName = ({ id }: Pick<Import, 'id'>) => `pgraft_replaced_${id}`;
+
 export const trialName = (database: string) => `${database}_trial`;

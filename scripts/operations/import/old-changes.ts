@@ -14,6 +14,7 @@ const recordSchema = z.object({
   /** The database of the cluster. */
   into: z.string(),
   way: z.enum(['dump', 'subscription']),
+  asSuperuser: z.boolean(),
   /** In the order of the changes. */
   undo: z.array(z.string()),
   /** The statements that take back the lock-out. Empty while the database is open. */
@@ -37,8 +38,8 @@ export async function readRecord(old: Session): Promise<OldRecord | undefined> {
 }
 
 /** Creates the record if there is none. The statements fail if the record is that of another import. */
-function ownRecordSql({ id, live, database, way }: Import): string {
-  const first = JSON.stringify({ id, cluster: live.prefix, into: database, way, undo: [], reopen: [] });
+function ownRecordSql({ id, live, database, way, asSuperuser }: Import): string {
+  const first = JSON.stringify({ id, cluster: live.prefix, into: database, way, asSuperuser, undo: [], reopen: [] });
   const body = `begin
     if ${recordSql}::jsonb ->> 'id' = '${id}' then return; end if;
     execute format('create role %I', ${roleSql});

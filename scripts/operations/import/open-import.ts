@@ -15,6 +15,14 @@ export interface ImportTools {
   readonly password: string;
 }
 
+/** For the forms of the command. */
+export interface CommandTools extends ImportTools {
+  /** The second Ctrl-C, which also ends the cleanup. */
+  readonly insist: AbortSignal;
+  /** @throws UserError unless the user agrees */
+  readonly confirm: (question: string) => Promise<void>;
+}
+
 const systemSql = 'select system_identifier from pg_control_system();';
 
 export function primarySessions(live: Live, end: AbortSignal): Import['primary'] {

@@ -34,8 +34,14 @@ export interface OldLogin {
   readonly password: string;
 }
 
-/** PostgreSQL 17 has added them. */
-const newSettings = ['event_triggers', 'transaction_timeout'];
+/** The old server does not answer, or refuses the login. */
+export class OldLoginError extends UserError {}
+
+/** Those of our sessions' settings that not every old server has, with the version that has added each. */
+const newSettings = { idle_session_timeout: 140_000, event_triggers: 170_000, transaction_timeout: 170_000 };
+
+const unknownTo = (version: number) =>
+  Object.entries(newSettings).flatMap(([name, since]) => (version < since ? name : []));
 
 /** Waits for a server that accepts writes. @returns its container */
 export async function findPrimary(live: Live, end: AbortSignal): Promise<string> {
@@ -138,16 +144,16 @@ async function openOld(inside: Session, { address, password }: OldLogin): Promis
   }
   const old = { ...inside, database: address.database, variables };
   const [server] = await readRows<{ version: number; isSuperuser: boolean }>(
-    { ...old, login: address.user, unknownSettings: newSettings },
+    { ...old, login: address.user, unknownSettings: unknownTo(0) },
     `select current_setting('server_version_num')::int as version, rolsuper as "isSuperuser" from pg_roles where rolname = session_user`,
   ).catch((error: unknown) => {
-    throw isRefusal(error) ? new UserError(loginProblem(address, inside.engine, error.message)) : error;
+    throw isRefusal(error) ? new OldLoginError(loginProblem(address, inside.engine, error.message)) : error;
   });
   if (server?.isSuperuser !== true)
     throw new UserError(
       `${JSON.stringify(address.user)} is no superuser of ${serverText(address)}; name a superuser in the URL, because only a superuser can read everything and lock the clients out`,
     );
-  return { ...old, unknownSettings: server.version < 170_000 ? newSettings : [] };
+  return { ...old, unknownSettings: unknownTo(server.version) };
 }
 
 function loginProblem(address: OldAddress, { machine, name }: Engine, problem: string): string {

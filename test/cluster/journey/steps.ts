@@ -2,6 +2,7 @@
 import { restoreCopy, restoreDatabase } from './backups.js';
 import { edit, firstDeploy, minorRelease, refusals, teardown, upgrade } from './deploys.js';
 import { differential } from './differential.js';
+import { abandonImport } from './import.js';
 import { drill, maintain, switchover } from './leadership.js';
 import { logins } from './logins.js';
 import { looking } from './looking.js';
@@ -16,6 +17,6 @@ export const steps: readonly Step[] = [
   // before the repairs, the restores and the second site, which must then get the new secrets
   ...[rotateKey, rotatePassword, rotateTls],
   ...[switchover, drill, maintain, start, reinit],
-  ...[restoreDatabase, restoreCopy, recover],
+  ...[abandonImport, restoreDatabase, restoreCopy, recover],
   ...[standby, promote, follow, teardown],
 ];

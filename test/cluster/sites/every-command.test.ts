@@ -49,6 +49,7 @@ const rows: Record<Name, Row> = {
     demoted: [0, /full, .* stored/],
   },
   restore: both('refuses', '--database', 'app', '--into', 'before', '--to', 'latest'),
+  import: both('refuses', 'postgresql://postgres@127.0.0.1:1/shop'),
   follow: { following: [0, /Cluster is healthy: a standby of cluster/], demoted: [1, /standbyOf/] },
   'rotate-key': both('refuses'),
   'rotate-password': both('refuses', 'app'),

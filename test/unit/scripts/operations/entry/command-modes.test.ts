@@ -25,7 +25,7 @@ const refusedIn = (mode: Mode) => names.filter((name) => commandModes[name][mode
 
 const needingPrimary = [
   ...['switchover', 'maintain', 'verify', 'reinit', 'drill', 'backup', 'restore --database'],
-  ...['backup --new-s3-keys', 'rotate-key', 'rotate-password'],
+  ...['backup --new-s3-keys', 'rotate-key', 'rotate-password', 'import'],
 ];
 
 const routine = ['maintain', 'verify', 'backup --new-s3-keys'];

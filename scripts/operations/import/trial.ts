@@ -1,0 +1,95 @@
+/** A dump that changes nothing on the old server. Its copy gets another name. */
+import { shownName } from '../../../cluster/catalog.js';
+import { nameMistake } from '../../../cluster/settings/catalog.js';
+import { readRows, runSql } from '../../access/programs.js';
+import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../access/sql.js';
+import { orInterrupted } from '../../lib/cancellation.js';
+import { messageOf, UserError } from '../../lib/errors.js';
+import { claimImport } from './claim.js';
+import { compareCopy, type Compared } from './compare/compare-copy.js';
+import { withSnapshot } from './compare/snapshot.js';
+import { showNotes } from './finish.js';
+import { copyDatabase } from './load/copy.js';
+import { finishCopy } from './load/finish.js';
+import { removeLoadLeftovers } from './load/loader.js';
+import { checkAndTell } from './move.js';
+import { trialName } from './names.js';
+import { primarySessions, withImport, type CommandTools } from './open-import.js';
+import { createStaging, dropStaging } from './staging.js';
+import { renameDatabases } from './swap.js';
+import { dropStagings } from './take-back.js';
+import type { Import, ImportRequest } from './types.js';
+import { readWriters, writerProblems } from './writers.js';
+
+export interface Tried {
+  readonly totals: Compared;
+  readonly owner: string;
+  /** Milliseconds of the steps for which a move locks the clients out. */
+  readonly outage: number;
+}
+
+/** The comment of a trial's copy. No database without it is replaced. */
+const trialMark = 'The copy of a trial import. The next trial replaces it.';
+
+/** @throws UserError; InterruptedError */
+export async function tryImport(request: ImportRequest, tools: CommandTools): Promise<Tried> {
+  const name = trialName(request.database);
+  const mistake = nameMistake(name);
+  if (mistake !== undefined) throw new UserError(`the copy of a trial would be ${shownName(name)}, but ${mistake}`);
+  const begun: { run?: Import } = {};
+  const work = withImport(request, tools, async (run) => {
+    await claimImport(run);
+    await dropStagings(run.live.prefix, run, run.primary);
+    await checkAndTell(run);
+    await dropFormerTrial(run, name, tools);
+    begun.run = run;
+    await createStaging(run);
+    return copy(run, name);
+  });
+  try {
+    return await orInterrupted(tools.end, work);
+  } catch (error) {
+    if (begun.run !== undefined)
+      await dropStaging({ ...begun.run, primary: primarySessions(tools.live, tools.insist) }).catch(
+        (cause: unknown) => {
+          tools.report.note(`warning: an unfinished copy is left (${messageOf(cause)}); --abandon removes it`);
+        },
+      );
+    throw error;
+  }
+}
+
+async function dropFormerTrial(run: Import, name: string, { confirm }: CommandTools): Promise<void> {
+  const [former] = await readRows<{ comment: string | null }>(
+    await run.primary(),
+    `select shobj_description(oid, 'pg_database') as comment from pg_database where datname = ${literal(name)}`,
+  );
+  if (former === undefined) return;
+  if (former.comment !== trialMark)
+    throw new UserError(
+      `the cluster has a database ${shownName(name)} that is no copy of a trial, and an import overwrites nothing; rename that database`,
+    );
+  await confirm(`Drop ${shownName(name)}, the copy of an earlier trial?`);
+  await runSql(await run.primary(), `drop database ${quoted(name)} with (force)`);
+}
+
+async function copy(run: Import, name: string): Promise<Tried> {
+  const { staging, owner, report, live } = run;
+  const start = live.clock.now();
+  const totals = await withSnapshot(run.workspace.old, async (snapshot) => {
+    showNotes(run, await copyDatabase(run, { part: 'all', snapshot }));
+    return compareCopy(run, { snapshot });
+  });
+  showNotes(run, await finishCopy(run));
+  await renameDatabases(
+    await run.primary(),
+    [staging],
+    `alter database ${staging} owner to ${quoted(owner)};
+     comment on database ${staging} is ${literal(trialMark)};
+     alter database ${staging} rename to ${quoted(name)}`,
+  );
+  const outage = live.clock.now() - start;
+  await removeLoadLeftovers(run);
+  for (const problem of writerProblems(await readWriters(run))) report.note(`Before the move: ${problem}`);
+  return { totals, owner, outage };
+}
