@@ -1,4 +1,4 @@
-/** Takes back an import that has failed, or that the user abandons. */
+/** Takes back an import that has failed, or that the user abandons (R53 of docs/internals/safety.md). */
 import { targetId, stagingName } from './names.js';
 import { readRecord, removeRecord, undoChanges } from './old-changes.js';
 import { dropStaging, readStagings } from './staging.js';
