@@ -118,12 +118,12 @@ export async function moveByCutOver(run: Import, attempt: Attempt): Promise<void
   );
   await askForOutage(run, attempt);
   let samePrimary = await pinPrimary(run);
-  const { compared, notes } = await cutOver(run, async () => {
+  const { totals, notes } = await cutOver(run, async () => {
     samePrimary = await pinPrimary(run);
     await beginOutage(run, attempt);
   });
   showNotes(run, { notes });
-  await commit(run, attempt, compared, samePrimary);
+  await commit(run, attempt, totals, samePrimary);
 }
 
 /** For a cut-over that was killed between the end of its subscription and the swap. */
