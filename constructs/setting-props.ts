@@ -460,6 +460,11 @@ export interface PgraftRole {
    */
   readonly createDatabase?: boolean | undefined;
   /**
+   * It may create roles, and change, grant and drop those that it has created and that are not declared.
+   * @default - false
+   */
+  readonly createRole?: boolean | undefined;
+  /**
    * It may stream changes from every declared database. PostgreSQL also lets such a role copy all data of the cluster.
    * @default - false
    */

@@ -127,6 +127,10 @@ export const roleSettings = objectLike('{}, or {"readOnly": ["shop"]}', {
     .optional()
     .meta({ description: 'The most connections that it may have to each server', propDefault: 'no limit' }),
   createDatabase: flag.optional().meta({ description: 'It may create databases', propDefault: 'false' }),
+  createRole: flag.optional().meta({
+    description: 'It may create roles, and change, grant and drop those that it has created and that are not declared',
+    propDefault: 'false',
+  }),
   replication: flag.optional().meta({
     description:
       'It may stream changes from every declared database. PostgreSQL also lets such a role copy all data of the cluster',

@@ -5,7 +5,7 @@ import type { Report } from '../lib/report.js';
 import { terminalLine } from '../lib/terminal-text.js';
 import type { Live } from '../access/open.js';
 import { changesOf, obstaclesOf, type Change, type DatabaseChange } from './changes.js';
-import { idleCreateDatabase } from './create-database.js';
+import { idleAttributes } from './idle-attributes.js';
 import { describeChange, describeRegrant, keepingATable } from './describe.js';
 import { readExisting, type Existing } from './existing.js';
 import { describeJobs, lockedRoles, readJobs } from './jobs.js';
@@ -87,7 +87,7 @@ async function warningsOf(
   return [
     ...describeJobs(lockedRoles(changes.filter((change) => !isLockOut(change))), jobs),
     ...describeJobs(lockedRoles(changes.filter(isLockOut)), jobs, 'the removal from the code'),
-    ...idleCreateDatabase(declared, existing, changes).flatMap(({ words, isNew }) => (isNew ? words : [])),
+    ...idleAttributes(declared, existing, changes).flatMap(({ words, isNew }) => (isNew ? words : [])),
     ...regrants.map((words) => `the declaration ${words}`),
     ...(regrants.length === 0 ? [] : [`to ${keepingATable}`]),
   ];

@@ -13,6 +13,7 @@ import {
   type DeclaredRole,
 } from '../../cluster/catalog.js';
 import { groupsOf, isClusterRole } from '../../cluster/settings/catalog.js';
+import { keptFromCreators, passedOn, revocationRank } from './created-roles.js';
 import { databasesToDrop, dropObstacles } from './drops.js';
 import { isAdopted, type Attributes, type Existing, type ExistingRole, type Membership } from './existing.js';
 import { extensionChanges, extensionObstacles, type ExtensionChange } from './extension-changes.js';
@@ -101,7 +102,11 @@ export function changesOf(declared: Wanted, existing: Existing): Change[] {
   const needsConnect = declared.databases.length > 0 || declared.roles.some(({ replication }) => replication);
   const groups = [...(needsConnect ? [connectGroup] : []), ...sharingGroups(declared)];
   const rights = groupRights(declared, existing);
-  const memberships = declared.roles.flatMap((role) => membershipChanges(role, existing.roles.get(role.name), rights));
+  const isKept = keptFromCreators(declared, existing);
+  const heldBy = (role: string) => existing.roles.get(role)?.memberships.filter((one) => !isKept(role, one)) ?? [];
+  const memberships = declared.roles.flatMap((role) => membershipChanges(role, heldBy(role.name), rights, declared));
+  const rank = ({ role, group, grantor }: RoleChange & { kind: 'revoke' }) =>
+    revocationRank(heldBy(role).find((one) => one.group === group && one.grantor === grantor));
   return [
     ...unsharingChanges(declared, existing),
     ...closingChanges(declared, existing),
@@ -109,7 +114,7 @@ export function changesOf(declared: Wanted, existing: Existing): Change[] {
     ...groups.filter((role) => !existing.roles.has(role)).map((role) => ({ kind: 'create-group', role }) as const),
     ...declared.roles.flatMap((role) => attributeChanges(role, existing.roles.get(role.name))),
     // revocations first: two roles may swap their membership
-    ...memberships.filter(({ kind }) => kind === 'revoke'),
+    ...memberships.filter((change) => change.kind === 'revoke').sort((one, other) => rank(one) - rank(other)),
     ...formerMembers(declared, existing),
     ...memberships.filter(({ kind }) => kind !== 'revoke'),
     ...declared.roles.flatMap((role) => settingChanges(role, existing.roles.get(role.name))),
@@ -128,14 +133,14 @@ export function changesOf(declared: Wanted, existing: Existing): Change[] {
  * @param isProtected protectData is declared, or still holds the volumes
  */
 export function obstaclesOf(declared: Catalog, existing: Existing, isProtected = true): string[] {
-  const { roles, databases } = existing;
+  const { databases } = existing;
   const invalid = declared.databases
     .filter(({ name }) => databases.get(name)?.isInvalid === true)
     .map(({ name }) => `database ${shownName(name)} is half dropped; finish that with DROP DATABASE`);
   const isAppGone = databases.size > 0 && !databases.has('app') && readDatabases(declared).includes('app');
   return [
     ...dropObstacles(declared, existing, isProtected),
-    ...passedOn(declared, roles),
+    ...passedOn(declared, existing),
     ...circles(declared, existing),
     ...declared.databases.flatMap((database) => extensionObstacles(database, existing)),
     ...declared.databases.flatMap((one) =>
@@ -144,19 +149,6 @@ export function obstaclesOf(declared: Catalog, existing: Existing, isProtected =
     ...invalid,
     ...(isAppGone ? ['database app was dropped; remove it from readOnly and readWrite'] : []),
   ];
-}
-
-/** PostgreSQL revokes no admin option that has been used, and CASCADE would change roles that are not declared. */
-function passedOn(declared: Catalog, roles: Existing['roles']): string[] {
-  const names = new Set(declared.roles.map(({ name }) => name));
-  return [...roles.values()].flatMap(({ name, memberships }) =>
-    memberships
-      .filter(({ grantor }) => names.has(grantor))
-      .map(({ group, grantor }) => {
-        const [member, of, by] = [name, group, grantor].map(shownName);
-        return `role ${by} would lose its admin option on ${of}, by which ${member} is a member; revoke that membership, and grant it as the superuser`;
-      }),
-  );
 }
 
 /** The settings refuse a circle of declared roles, but not one through `app` or a predefined role. */
@@ -201,10 +193,11 @@ function attributeChanges(declared: DeclaredRole, existing: ExistingRole | undef
     replication,
     connectionLimit,
     inherit = true,
+    createRole = false,
     bypassRls = false,
   } = declared;
-  const fixed = { superuser: false, createRole: false };
-  const attributes: Attributes = { login, createDatabase, replication, connectionLimit, inherit, ...fixed, bypassRls };
+  const mighty = { superuser: false, createRole, bypassRls };
+  const attributes: Attributes = { login, createDatabase, replication, connectionLimit, inherit, ...mighty };
   if (existing === undefined) return [{ kind: 'create-role', role, attributes }];
   const keys = (Object.keys(attributes) as (keyof Attributes)[]).filter((key) => attributes[key] !== existing[key]);
   const differing = (all: Attributes) => Object.fromEntries(keys.map((key) => [key, all[key]]));
@@ -231,8 +224,9 @@ function groupRights(declared: Catalog, { databases }: Existing): Map<string, Gr
 
 function membershipChanges(
   { name: role, memberOf, readOnly, readWrite = [], replication, inherit }: DeclaredRole,
-  existing: ExistingRole | undefined,
+  present: readonly Membership[],
   rights: ReadonlyMap<string, GroupRight>,
+  declared: Catalog,
 ): RoleChange[] {
   const wanted = [
     ...memberOf,
@@ -240,11 +234,13 @@ function membershipChanges(
     ...readWrite.map(writeGroup),
     ...(replication ? [connectGroup] : []),
   ];
-  const present = existing?.memberships ?? [];
-  const kept = present.filter(
-    ({ group, options }) =>
-      !options.includes('admin') && options.includes('set') === maySetRole(group) && wanted.includes(group),
-  );
+  const kept = present
+    // a declared grantor loses its admin option, so the superuser grants again
+    .filter(({ grantor }) => !declared.roles.some(({ name }) => name === grantor))
+    .filter(
+      ({ group, options }) =>
+        !options.includes('admin') && options.includes('set') === maySetRole(group) && wanted.includes(group),
+    );
   // nobody can SET ROLE to the groups of readOnly, readWrite and replication, so their rights are always inherited
   const inherits = (group: string) => inherit !== false || !maySetRole(group);
   const about = (group: string) => ({ role, group, ...rights.get(group) });

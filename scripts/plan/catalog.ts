@@ -3,7 +3,7 @@ import { decodeCatalog, readDatabases, shownName, type Catalog } from '../../clu
 import { hookAddress } from '../../cluster/hooks.js';
 import { decodeLogins } from '../../cluster/role-credentials.js';
 import { changesOf, type Change } from '../catalog/changes.js';
-import { idleCreateDatabase } from '../catalog/create-database.js';
+import { idleAttributes } from '../catalog/idle-attributes.js';
 import { describeChange } from '../catalog/describe.js';
 import type { Existing } from '../catalog/existing.js';
 import { describeJobs, lockedRoles, type Jobs } from '../catalog/jobs.js';
@@ -149,7 +149,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
   const sentence = `Changed by hand: ${listSome(byHand)}.`;
   const described = [...new Set(lines)];
   const idle = (isNew: boolean) => {
-    const all = idleCreateDatabase(after, present, changes).filter((one) => one.isNew === isNew);
+    const all = idleAttributes(after, present, changes).filter((one) => one.isNew === isNew);
     return all.length === 0 ? [] : [`${listSome(all.map(({ words }) => words))}.`];
   };
   const sessions =

@@ -60,7 +60,7 @@ export const suites: readonly Suite[] = [
       ...inside('cluster', 'access client-certificates pooler-logins role-sessions roles team-secrets tls'),
       ...inside(
         'extension/server',
-        'catalog-exceptions catalog-extensions catalog-jobs catalog-packages catalog-partitions tls',
+        'catalog-creators catalog-exceptions catalog-extensions catalog-jobs catalog-packages catalog-partitions tls',
       ),
       'cluster/clients/drivers',
       'cluster/pooler-differential',

@@ -81,7 +81,7 @@ describe('the settings roles and databases', () => {
       '"databases":[{"name":"d","owner":"app","extensions":["x","y"]}],"drop":[]}';
     const declared = catalogOf(
       check({
-        roles: { a: { readWrite: [], inherit: true, bypassRls: false } },
+        roles: { a: { readWrite: [], inherit: true, bypassRls: false, createRole: false } },
         ...extending({ name: 'y' }, 'x', 'x'),
       }),
     );

@@ -52,7 +52,7 @@ function propose(role: Role, target: Target, canJoin: (group: string) => boolean
   // one attribute stands for all memberships, and must not give a right that the role did not have
   const inherit = groups.length === 0 ? role.inherit : groups.every((group) => group.inherit);
   // initdb gives its superuser every attribute, which says nothing of what an application needs
-  const attributes = (['createDatabase', 'replication', 'bypassRls'] as const).filter(
+  const attributes = (['createDatabase', 'createRole', 'replication', 'bypassRls'] as const).filter(
     (attribute) => role[attribute] && !superuser && present?.[attribute] !== true,
   );
   const settings = role.settings

@@ -206,6 +206,7 @@ describe('the review of roles and databases', () => {
     [{ login: false }, 'NOLOGIN'],
     [{ connectionLimit: 5 }, 'CONNECTION LIMIT 5'],
     [{ replication: true }, 'may copy all data'],
+    [{ createRole: true }, 'Rights over the whole cluster: analyst has CREATEROLE'],
     [{ bypassRls: true }, 'Rights over the whole cluster: analyst has BYPASSRLS'],
     [{ inherit: false }, 'NOINHERIT'],
     [{ memberOf: ['pg_execute_server_program'] }, 'member of pg_execute_server_program'],
