@@ -13,7 +13,8 @@ import { ensureImage } from './image.js';
 import { logTail } from './server-logs.js';
 import { docker, run } from './shell.js';
 
-const key = 'the-superusers';
+/** The superuser's password. */
+export const key = 'the-superusers';
 /** The password of the roles that a test makes by hand. */
 export const byHand = 'by-hand';
 

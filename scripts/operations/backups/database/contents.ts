@@ -38,6 +38,16 @@ const superusersCatalogs = [
 export const isUsers = (alias: string) =>
   `(${alias}.oid >= 16384 and not ${isMemberSql(`${alias}.tableoid`, `${alias}.oid`)})`;
 
+const cronMembersSql = `
+  select classid, objid from pg_depend join pg_extension e on (e.tableoid, e.oid) = (refclassid, refobjid)
+   where extname = 'pg_cron' and deptype = 'e'`;
+
+/** Describes the views and functions that depend on pg_cron's objects. */
+export const onCronSql = `
+  select distinct pg_describe_object(classid, objid, 0) from pg_depend
+   where deptype = 'n' and (refclassid, refobjid) in (${cronMembersSql}) and (classid, objid) not in (${cronMembersSql})
+     and classid in ('pg_rewrite'::regclass, 'pg_proc'::regclass)`;
+
 const allOfSql = (catalogs: readonly string[]) =>
   catalogs.map((catalog) => `select tableoid, oid from ${catalog} o where ${isUsers('o')}`).join(' union all ');
 
@@ -66,9 +76,7 @@ export const contentsSql = `
     select tableoid as catalog, * from pg_namespace where nspname = 'public' or oid in (select extnamespace from pg_extension)
   ), tables as (
     select tableoid as catalog, * from pg_class c where relkind in ('r', 'p') and relpersistence <> 't' and ${isUsers('c')}
-  ), cron as (
-    select classid, objid from pg_depend d join pg_extension e on (e.tableoid, e.oid) = (refclassid, refobjid)
-     where extname = 'pg_cron' and deptype = 'e'
+  ), cron as (${cronMembersSql}
   )
   select array(select catalog || ' ' || id from unwanted) as unwanted,
          array(select catalog || ' ' || oid from schemas union all select tableoid || ' ' || oid from pg_extension) as present,
@@ -87,6 +95,4 @@ export const contentsSql = `
          array(select oid::regclass::text from pg_class c where relkind in ('r', 'p') and ${isMemberSql('c.tableoid', 'c.oid')}
                   and (tableoid, oid) not in (table cron) order by 1) as "extensionTables",
          array(select 'EXTENSION pg_cron with its jobs' from cron
-               union select pg_describe_object(d.classid, d.objid, 0) from pg_depend d
-                where deptype = 'n' and (refclassid, refobjid) in (table cron) and (d.classid, d.objid) not in (table cron)
-                  and d.classid in ('pg_rewrite'::regclass, 'pg_proc'::regclass) order by 1) as "ofCron"`;
+               union ${onCronSql} order by 1) as "ofCron"`;

@@ -1,10 +1,4 @@
 /** Parts of queries that the old server and the cluster both get. Pure. */
-import { isMemberSql } from '../../backups/database/row-counts.js';
-
-/** Whether the row `alias` of a catalog is an object that neither PostgreSQL nor an extension has created. */
-export function isUsersSql(alias: string): string {
-  return `(${alias}.oid >= 16384 and not ${isMemberSql(`${alias}.tableoid`, `${alias}.oid`)})`;
-}
 
 export interface TextRules {
   readonly encoding: string;

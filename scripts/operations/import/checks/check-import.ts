@@ -7,6 +7,8 @@ import { readServerRecords } from '../../../access/server-records.js';
 import { isRefusal, UserError } from '../../../lib/errors.js';
 import { stackDeploy } from '../../../lib/own-stack.js';
 import { expectRoom } from '../../backups/database/room.js';
+import { findCronJobs } from '../load/cron.js';
+import { checkSubscription } from '../subscription/check.js';
 import type { Import } from '../types.js';
 import { whyNotEmpty } from './empty.js';
 import { notesOf, refusalOf, type Finding } from './findings.js';
@@ -15,8 +17,15 @@ import { readOldDatabase, readOldServer, type OldDatabase } from './read-old.js'
 import { readPrimary, type Target } from './read-target.js';
 import { unreadableFindings } from './server.js';
 
-/** It only reads. @returns what the user should know before the import begins @throws UserError */
-export async function checkImport(run: Import): Promise<{ notes: readonly string[] }> {
+export interface Checked {
+  /** What the user should know before the import begins. */
+  readonly notes: readonly string[];
+  /** The tables that a subscription would give a replica identity. */
+  readonly keyless: readonly string[];
+}
+
+/** It only reads. @throws UserError */
+export async function checkImport(run: Import): Promise<Checked> {
   const { live, database, workspace } = run;
   const primary = await run.primary();
   const [records, server, facts] = await Promise.all([
@@ -34,10 +43,14 @@ export async function checkImport(run: Import): Promise<{ notes: readonly string
     packages: packagesOf(applied.cluster.server).filter((entry) => entry !== '' && !isFingerprint(entry)),
   };
   const findings = unreadableFindings(server);
-  if (findings.length === 0) {
-    const old = await readOldDatabase(workspace.old, target.lockTable);
+  const isReadable = findings.length === 0;
+  if (isReadable) {
+    const old = await readOldDatabase(workspace.old, target.lockTable, await findCronJobs(run));
     findings.push(...judge(server, old, target, run.asSuperuser), ...(await roomFindings(run, old, target)));
   }
+  const { problems, keyless } =
+    isReadable && run.way === 'subscription' ? await checkSubscription(run) : { problems: [], keyless: [] };
+  findings.push(...problems.map((text) => ({ text })));
   // the copy of a trial gets another name
   const occupied = target.text === null || run.way === 'trial' ? undefined : await whyNotEmpty(primary, database);
   if (occupied !== undefined) findings.unshift({ text: occupied });
@@ -46,7 +59,7 @@ export async function checkImport(run: Import): Promise<{ notes: readonly string
   const declaring = { isOwnStack, deploy: isOwnStack ? stackDeploy : commandName('start') };
   const refusal = refusalOf(findings, declaring);
   if (refusal !== undefined) throw new UserError(refusal);
-  return { notes: notesOf(findings, declaring) };
+  return { notes: notesOf(findings, declaring), keyless };
 }
 
 async function roomFindings({ live, way, workspace }: Import, old: OldDatabase, { wal }: Target): Promise<Finding[]> {

@@ -4,16 +4,16 @@ import { readRows, type Session } from '../../../access/programs.js';
 import { UserError } from '../../../lib/errors.js';
 import { terminalLine } from '../../../lib/terminal-text.js';
 import { someOf } from '../../../preflight/findings.js';
-import { isUsersSql } from './catalog-sql.js';
+import { isUsers } from '../../backups/database/contents.js';
 
 /** A deploy creates extensions, their schemas and rights, so these do not count. The rows of tables are not read. */
 const objectsSql = `
   with objects (catalog, id) as (
-    select tableoid, oid from pg_class o where relkind in ('r', 'p', 'v', 'm', 'S', 'f', 'c') and relpersistence <> 't' and ${isUsersSql('o')}
+    select tableoid, oid from pg_class o where relkind in ('r', 'p', 'v', 'm', 'S', 'f', 'c') and relpersistence <> 't' and ${isUsers('o')}
     union all
-    select tableoid, oid from pg_proc o where pronamespace::regnamespace::text !~ '^pg_temp_' and ${isUsersSql('o')}
+    select tableoid, oid from pg_proc o where pronamespace::regnamespace::text !~ '^pg_temp_' and ${isUsers('o')}
     union all
-    select tableoid, oid from pg_type o where typtype in ('d', 'e', 'r') and ${isUsersSql('o')}
+    select tableoid, oid from pg_type o where typtype in ('d', 'e', 'r') and ${isUsers('o')}
     union all
     select 'pg_largeobject'::regclass, oid from pg_largeobject_metadata
     union all

@@ -1,9 +1,11 @@
 /** Reads what the checks need to know of the old server. It reads only catalogs, and so runs no owner's code. */
 import { readRows, type Session } from '../../../access/programs.js';
+import { isUsers, onCronSql } from '../../backups/database/contents.js';
 import { findWideObjects, lockTableSql, type LockTable, type WideObject } from '../../backups/database/lock-table.js';
+import type { CronJob } from '../load/cron.js';
+import { needsSuperuserSql } from '../load/needs-superuser.js';
 import {
   instanceSql,
-  isUsersSql,
   librariesSql,
   librarySettingsSql,
   rolesSql,
@@ -11,7 +13,6 @@ import {
   type Role,
   type TextRules,
 } from './catalog-sql.js';
-import { needsSuperuserSql } from './superuser-objects.js';
 
 export interface OldServer {
   /** The major version. */
@@ -79,15 +80,6 @@ const namedSql = `
   union select umuser from pg_user_mapping
   except select 0`;
 
-/** pg_cron comes into the copy only after the load, because it can exist only under the database's final name. */
-const onCronSql = `
-  with cron as (
-    select classid, objid from pg_depend join pg_extension e on (e.tableoid, e.oid) = (refclassid, refobjid)
-     where extname = 'pg_cron' and deptype = 'e')
-  select distinct pg_describe_object(classid, objid, 0) from pg_depend
-   where deptype = 'n' and (refclassid, refobjid) in (table cron) and (classid, objid) not in (table cron)
-     and classid in ('pg_rewrite'::regclass, 'pg_proc'::regclass)`;
-
 const databaseSql = `
   select datname as name, ${instanceSql} as instance, pg_get_userbyid(datdba) as owner, ${textRulesSql} as text,
          pg_database_size(d.oid) as bytes,
@@ -102,9 +94,9 @@ const databaseSql = `
          array(select distinct collname from pg_collation c join pg_depend on (refclassid, refobjid) = (c.tableoid, c.oid)
                 where c.oid < 16384 and objid >= 16384) as collations,
          array(select distinct locale from pg_collation o, unnest(array[collcollate, collctype]) locale
-                where collprovider = 'c' and collnamespace <> 'pg_catalog'::regnamespace and ${isUsersSql('o')}) as "collationLocales",
+                where collprovider = 'c' and collnamespace <> 'pg_catalog'::regnamespace and ${isUsers('o')}) as "collationLocales",
          array(select oid::regclass::text from pg_class o
-                where relkind = 'r' and relpersistence = 'u' and ${isUsersSql('o')} order by 1) as unlogged,
+                where relkind = 'r' and relpersistence = 'u' and ${isUsers('o')} order by 1) as unlogged,
          (select count(*) from pg_class where relkind in ('r', 'p') and relpersistence <> 't' and oid >= 16384) as tables,
          (select to_json(l) from (${lockTableSql}) l) as "lockTable",
          array(select description from (${needsSuperuserSql}) objects order by 1) as "needsSuperuser"
@@ -121,19 +113,22 @@ export async function readOldServer(old: Session): Promise<OldServer> {
   return server;
 }
 
-/** @param primary the cluster's lock table, by which an object is wide */
-export async function readOldDatabase(old: Session, primary: LockTable): Promise<OldDatabase> {
+/** @param primary the cluster's lock table, by which an object is wide @param jobs those that run in the database */
+export async function readOldDatabase(
+  old: Session,
+  primary: LockTable,
+  jobs: readonly CronJob[],
+): Promise<OldDatabase> {
   const [database] = await readRows<Omit<OldDatabase, 'wide' | 'licensed' | 'usesCron'>>(old, databaseSql);
   if (database === undefined) throw new Error('the old database was not read');
-  const texts = async (extension: string, select: string) =>
-    database.extensions.some(({ name }) => name === extension)
-      ? (await readRows<{ text: string }>(old, select)).map(({ text }) => text)
-      : [];
+  const has = (extension: string) => database.extensions.some(({ name }) => name === extension);
+  const licensed = has('timescaledb') ? await readRows<{ text: string }>(old, licensedSql) : [];
+  const jobUsers = jobs.filter(({ isSuperuser }) => !isSuperuser).map(({ user }) => user);
   return {
     ...database,
-    named: [...new Set([...database.named, ...(await texts('pg_cron', 'select username as text from cron.job'))])],
-    usesCron: database.extensions.some(({ name }) => name === 'pg_cron'),
-    licensed: await texts('timescaledb', licensedSql),
+    named: [...new Set([...database.named, ...jobUsers])],
+    usesCron: has('pg_cron') || jobs.length > 0,
+    licensed: licensed.map(({ text }) => text),
     wide: await findWideObjects(old, primary),
   };
 }
