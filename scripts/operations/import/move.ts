@@ -4,7 +4,7 @@ import { runSql, type Session } from '../../access/programs.js';
 import { UserError } from '../../lib/errors.js';
 import { someOf } from '../../preflight/findings.js';
 import { oldText } from './address.js';
-import { checkImport } from './checks/check-import.js';
+import { checkImport, type Checked } from './checks/check-import.js';
 import { expectEmpty } from './checks/empty.js';
 import { compareCopy, type Compared } from './compare/compare-copy.js';
 import { showNotes } from './finish.js';
@@ -44,8 +44,10 @@ export interface Attempt {
   readonly confirm: CommandTools['confirm'];
 }
 
-export async function checkAndTell(run: Import): Promise<void> {
-  showNotes(run, await run.report.step('the database fits into the cluster', async () => checkImport(run)));
+export async function checkAndTell(run: Import): Promise<Checked> {
+  const checked = await run.report.step('the database fits into the cluster', async () => checkImport(run));
+  showNotes(run, checked);
+  return checked;
 }
 
 async function askForOutage(run: Import, attempt: Attempt): Promise<void> {
@@ -78,9 +80,7 @@ export async function compareAndSwap(run: Import, attempt: Attempt): Promise<voi
   await commit(run, attempt, await compareCopy(run), samePrimary);
 }
 
-async function askForIdentities(run: Import, { confirm }: Attempt): Promise<void> {
-  const { problems, keyless } = await checkSubscription(run);
-  if (problems.length > 0) throw new UserError(problems.join('\n'));
+async function askForIdentities(run: Import, keyless: readonly string[], { confirm }: Attempt): Promise<void> {
   if (keyless.length === 0) return;
   run.report.note(
     `These tables have no key, so they would refuse UPDATE and DELETE while they are published: ${someOf(keyless)}.`,
@@ -90,8 +90,8 @@ async function askForIdentities(run: Import, { confirm }: Attempt): Promise<void
 
 /** Neither side has anything of an earlier run. */
 export async function beginSubscription(run: Import, attempt: Attempt): Promise<void> {
-  await checkAndTell(run);
-  await askForIdentities(run, attempt);
+  const { keyless } = await checkAndTell(run);
+  await askForIdentities(run, keyless, attempt);
   attempt.stake = 'all-but-subscription';
   await changeOld(run, []);
   await createStaging(run);
@@ -102,7 +102,9 @@ export async function beginSubscription(run: Import, attempt: Attempt): Promise<
 
 export async function resumeSubscription(run: Import, attempt: Attempt): Promise<void> {
   attempt.stake = 'all-but-subscription';
-  await askForIdentities(run, attempt);
+  const { problems, keyless } = await checkSubscription(run);
+  if (problems.length > 0) throw new UserError(problems.join('\n'));
+  await askForIdentities(run, keyless, attempt);
   await subscribe(run);
 }
 
