@@ -41,9 +41,15 @@ const oldSql = (run: Import) => `
          array[${limitSql('max_replication_slots', `pg_replication_slots where slot_name not in (${ownSlotsSql(run)})`)},
                ${limitSql('max_wal_senders', `pg_stat_replication where usename <> '${readerName(run)}'`)}] as limits,
          to_regrole('${readerName(run)}') is not null as "hasBegun",
-         exists (select from pg_trigger where tgname = 'ts_insert_blocker')
-           or exists (select from pg_inherits join pg_class c on c.oid = inhrelid
-                       where relnamespace = to_regnamespace('_timescaledb_internal')) as "hasHypertables"`;
+         to_regclass('_timescaledb_catalog.hypertable') is not null as "hasHypertables"`;
+
+async function readOld(run: Import): Promise<OldFacts> {
+  const { old } = run.workspace;
+  const facts = await readOne<OldFacts>(old, oldSql(run));
+  // so far it is only known that their catalog exists
+  const hypertables = facts.hasHypertables ? await readRows(old, 'select id from _timescaledb_catalog.hypertable') : [];
+  return { ...facts, hasHypertables: hypertables.length > 0 };
+}
 
 const noWorkers =
   '^(pgraft|autovacuum|wal|client backend|background writer|checkpointer|archiver|startup|io worker|slotsync|not initialized|parallel worker|logical replication launcher)';
@@ -62,7 +68,7 @@ export async function checkSubscription(
 ): Promise<{ problems: readonly string[]; keyless: readonly string[] }> {
   const primary = await run.primary();
   const [old, cluster, tables, servers] = await Promise.all([
-    readOne<OldFacts>(run.workspace.old, oldSql(run)),
+    readOld(run),
     readOne<ClusterFacts>(primary, clusterSql(run)),
     readTables(run),
     readCandidates(run),

@@ -21,6 +21,8 @@ const strandedAfter = 3_000;
 const logInterval = 2_000;
 /** A server that hangs must not hang the wait: another one takes its place. */
 const answerDeadline = 60_000;
+/** For trouble whose cause the log does not show. It outlasts a failover. */
+const troublePatience = 120_000;
 
 export interface Following {
   readonly progress: (line: string) => void;
@@ -33,7 +35,13 @@ export async function catchUp(run: Import, { progress, isOutage = false }: Follo
   const mark = `set synchronous_commit = local; select pg_logical_emit_message(true, '${subscriptionName(run)}', '')`;
   const position = positionOf((await runSql(run.workspace.old, mark)).trim());
   const follower = new Follower(run, position, isOutage);
-  await waitUntil('the subscription', async () => follower.probe(), {
+  const probe = async () =>
+    follower.probe().catch((error: unknown) => {
+      if (error instanceof UserError) throw error;
+      const cause = terminalLine(messageOf(error));
+      return notYet(cause, { hindrances: [{ key: 'no answer', cause, patience: troublePatience }] });
+    });
+  await waitUntil('the subscription', probe, {
     deadline: isOutage ? 120_000 : 600_000,
     every: isOutage ? 20 : 200,
     longestPause: 2_000,
@@ -79,7 +87,7 @@ class Follower {
     const seen = terminalLine(
       progressLine(subscription, slots) + (recent === undefined ? '' : `; its last error: ${failureText(recent)}`),
     );
-    const hindrances = isFailing ? [{ key: 'failing', cause: seen, patience: 120_000 }] : [];
+    const hindrances = isFailing ? [{ key: 'failing', cause: seen, patience: troublePatience }] : [];
     return notYet(seen, { moving: movement(subscription), hindrances });
   }
 
