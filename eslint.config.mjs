@@ -94,7 +94,7 @@ const openFolder = 'migrations';
 /** The same within scripts/operations/: what all share, then the features, then what runs several of them. */
 const floors = [
   'shared machines entry',
-  'firewall protection settings extensions credentials access backups tls clients passwords leader drill members recovery sites upgrade import',
+  'firewall protection settings extensions credentials access backups tls clients passwords leader drill members recovery sites upgrade import dump',
   'checks adoption reconcile cutover deploy provision',
 ].flatMap((floor) => floor.split(' '));
 

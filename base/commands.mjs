@@ -38,6 +38,7 @@ const backingUp = {
 
 const moving = {
   import: 'move a database from another PostgreSQL server into the cluster',
+  dump: 'write a database into a file that a plain PostgreSQL server can load',
 };
 
 const rotating = {

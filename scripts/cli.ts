@@ -37,6 +37,7 @@ const subcommands: Readonly<Record<keyof typeof commands | 'demote', () => Promi
   backups: async () => import('./commands/backups.js'),
   restore: async () => import('./commands/restore.js'),
   import: async () => import('./commands/import.js'),
+  dump: async () => import('./commands/dump.js'),
   follow: async () => import('./commands/follow.js'),
   promote: async () => import('./commands/promote.js'),
   'rotate-key': async () => import('./commands/rotate-key.js'),

@@ -1,6 +1,5 @@
 /** npm run plan: reviews the next deploy. Exit status: 0 no change, 2 changes, 3 dangerous changes, 1 error. */
 import { writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { commandName } from '../../base/commands.mjs';
 import { readTextFile } from '../../base/text-file.mjs';
@@ -11,7 +10,7 @@ import { openCommand } from '../lib/command-line.js';
 import { explain } from '../lib/command.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import { onlyForOwnApp } from '../lib/own-stack.js';
-import { projectDirectory } from '../lib/paths.js';
+import { projectDirectory, userPath } from '../lib/paths.js';
 import { lineReport } from '../lib/report.js';
 import { knownSecrets } from '../state/secrets.js';
 import { planReview } from '../app/standalone/review.js';
@@ -161,11 +160,6 @@ function writeError(error: unknown): void {
 function writeComment(text: string): void {
   const { markdown } = command.opts<Options>();
   if (markdown !== undefined) writeFileSync(userPath(markdown), text);
-}
-
-/** npm runs scripts in the project directory, but a path is relative to the user's directory. */
-function userPath(path: string): string {
-  return resolve(process.env['INIT_CWD'] ?? '.', path);
 }
 
 /** The standalone cluster's prefix, even if the settings are invalid. */

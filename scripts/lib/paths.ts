@@ -11,6 +11,11 @@ export function clusterDirectory(prefix: string): string {
   return resolve(projectDirectory, stateDirectory(prefix));
 }
 
+/** npm runs scripts in the project directory, but a path is relative to the user's directory. */
+export function userPath(path: string): string {
+  return resolve(process.env['INIT_CWD'] ?? '.', path);
+}
+
 /** Write an owner-only file atomically and durably. Creates the directory, also owner-only, if it is missing. */
 export function writePrivateFile(path: string, text: string): void {
   makePrivateDirectory(dirname(path));

@@ -62,6 +62,7 @@ export const commandModes: Readonly<Record<Command, Rules>> = {
   restore: always,
   'restore --database': withPrimary('to take the database'),
   import: withPrimary('to take the database'),
+  dump: withPrimary('to read the database from'),
   follow: withCluster,
   // a cluster that serves may have a promotion to finish
   promote: { ...withCluster, demoted: { refusal: 'so there is nothing to promote' } },

@@ -50,6 +50,7 @@ const rows: Record<Name, Row> = {
   },
   restore: both('refuses', '--database', 'app', '--into', 'before', '--to', 'latest'),
   import: both('refuses', 'postgresql://postgres@127.0.0.1:1/shop'),
+  dump: both('refuses', '--database', 'app', '--file', 'app.sql'),
   follow: { following: [0, /Cluster is healthy: a standby of cluster/], demoted: [1, /standbyOf/] },
   'rotate-key': both('refuses'),
   'rotate-password': both('refuses', 'app'),

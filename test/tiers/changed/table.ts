@@ -106,7 +106,15 @@ export const table: readonly Row[] = [
     ['scripts/plan/*', 'scripts/commands/plan.ts'],
     'cluster/start cluster/review cluster/refusals cluster/shared-cluster cluster/examples hosts/lifecycle',
   ),
-  feature(['scripts/operations/import/*', 'scripts/commands/import.ts'], 'cluster/moving cluster/lived-in'),
+  feature(
+    [
+      'scripts/operations/import/*',
+      'scripts/operations/dump/*',
+      'scripts/commands/import.ts',
+      'scripts/commands/dump.ts',
+    ],
+    'cluster/moving cluster/lived-in',
+  ),
   feature(['scripts/operations/firewall/*'], 'hosts/lifecycle hosts/operate hosts/company'),
   feature(
     ['scripts/operations/provision/*', 'scripts/commands/provision.ts', 'scripts/access/root-shell.ts'],

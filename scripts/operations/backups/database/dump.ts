@@ -39,7 +39,7 @@ export interface Dump {
 
 const file = `${volumeDirectory}/database.dump`;
 
-const databasesSql = `
+export const databasesSql = `
   select datname as name, pg_get_userbyid(datdba) as owner, pg_database_size(d.oid) as bytes, pg_encoding_to_char(encoding) as encoding,
          format('encoding %L lc_collate %L lc_ctype %L', pg_encoding_to_char(encoding), datcollate, datctype)
            || case datlocprovider when 'i' then format(' locale_provider icu icu_locale %L', datlocale)

@@ -27,6 +27,8 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
   ['drill', ['--reboot'], "option '--reboot' needs --faults"],
   ['drill', ['--faults', '--step', 'cable'], 'Allowed choices are kill-primary, hang-primary'],
   ['drill', ['primary'], '"primary": too many arguments, this command takes none'],
+  ['dump', ['--database', 'shop'], 'give both --database and --file'],
+  ['dump', ['--database', 'shop', '--file', '-'], 'give the name of a file'],
   ['verify', ['replica1'], '"replica1": too many arguments, this command takes none'],
   ['diagnose', ['--database', ''], 'give the name of a database'],
   ['verify', ['--repair'], "unknown option '--repair'"],

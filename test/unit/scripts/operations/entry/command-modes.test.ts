@@ -25,7 +25,7 @@ const refusedIn = (mode: Mode) => names.filter((name) => commandModes[name][mode
 
 const needingPrimary = [
   ...['switchover', 'maintain', 'verify', 'reinit', 'drill', 'backup', 'restore --database'],
-  ...['backup --new-s3-keys', 'rotate-key', 'rotate-password', 'import'],
+  ...['backup --new-s3-keys', 'rotate-key', 'rotate-password', 'import', 'dump'],
 ];
 
 const routine = ['maintain', 'verify', 'backup --new-s3-keys'];
@@ -113,6 +113,7 @@ const typed: Partial<Record<Command, readonly string[]>> = {
   reinit: ['replica1'],
   recover: ['replica1'],
   'rotate-password': ['app'],
+  dump: ['--database', 'app', '--file', 'app.sql'],
   'backup --new-s3-keys': ['--new-s3-keys'],
   'promote --unfence': ['--unfence'],
   'restore --database': ['--database', 'app', '--into', 'before', '--to', 'latest'],
