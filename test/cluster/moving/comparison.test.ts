@@ -64,8 +64,8 @@ describe.each([15, 17])('the comparison with PostgreSQL %i', (version) => {
       create function trap(value int) returns int immutable language plpgsql as $$
       begin
         if current_setting('trap.off', true) = 'yes' then return value; end if;
-        begin reset role; exception when insufficient_privilege then null; end;
-        begin reset session authorization; exception when insufficient_privilege then null; end;
+        begin perform set_config('role', 'none', true); exception when insufficient_privilege then null; end;
+        begin perform set_config('session_authorization', 'postgres', true); exception when insufficient_privilege then null; end;
         raise 'the trap ran as %', current_user;
       end $$;
       set trap.off = yes;
