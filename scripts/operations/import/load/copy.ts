@@ -5,7 +5,7 @@
  * what runs none, and then gives the objects their owners.
  */
 import { shownName } from '../../../../cluster/catalog.js';
-import { readRows, runSql } from '../../../access/programs.js';
+import { runSql } from '../../../access/programs.js';
 import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../../access/sql.js';
 import { UserError } from '../../../lib/errors.js';
 import { listSome } from '../../../plan/format.js';
@@ -46,7 +46,6 @@ export async function copyDatabase(
       await loadLargeObjects(run, sessions, plan, snapshot);
       await loadStages(run, sessions, survey, plan);
       notes.push(...(await handOver(run, sessions, survey, plan)));
-      await removeDump(run);
     });
     if (part === 'all') notes.push(...(await complete(run, sessions, survey, "relkind <> 'm'")));
     return { notes: [...notes, ...differences(run, survey)] };
@@ -86,9 +85,9 @@ async function loadStages(run: Import, { superuser, loader }: Sessions, survey: 
       `select format('grant usage on foreign server %I to ${loaderName(run)}', srvname) from pg_foreign_server \\gexec`,
     );
   }
-  for (const stage of plan.stages) {
-    await restore(run, loader, stage, `--jobs=${run.jobs}`);
-    const objects = new Set(stage.map(({ object }) => object));
+  for (const { entries, isParallel } of plan.stages) {
+    await restore(run, loader, entries, `--jobs=${isParallel ? run.jobs : 1}`);
+    const objects = new Set(entries.map(({ object }) => object));
     const pins = survey.functions.filter(({ object }) => objects.has(object)).map((one) => pinSql(one, pathOf(one)));
     if (pins.length > 0) await runSql(loader, `begin; ${pins.join('\n')} commit`);
   }
@@ -111,12 +110,14 @@ async function handOver(run: Import, { superuser }: Sessions, survey: Survey, pl
     ...(await tryEach(superuser, defaults.join('\n'))),
   ];
   // the owner is not pg_database_owner before the swap, and its functions run before that
-  await runSql(
-    superuser,
-    `select format('grant usage on schema public to %I', ${literal(run.owner)}) from pg_namespace
-      where nspname = 'public' and nspowner = 'pg_database_owner'::regrole and not has_schema_privilege(${literal(run.owner)}, oid, 'usage') \\gexec`,
-  );
-  const views = (await readRows<{ name: string }>(superuser, brokenViewsSql)).map(({ name }) => name);
+  const usage = `
+    select format('grant usage on schema public to %I', ${literal(run.owner)}) from pg_namespace
+     where nspname = 'public' and nspowner = 'pg_database_owner'::regrole and not has_schema_privilege(${literal(run.owner)}, oid, 'usage') \\gexec`;
+  const [broken] = await Promise.all([
+    runSql(superuser, `${usage}\nselect to_json(array(${brokenViewsSql}))`),
+    removeDump(run),
+  ]);
+  const views = JSON.parse(broken) as string[];
   return [
     ...grantNotes([...new Set(errors)], survey.superusers),
     ...(views.length === 0
@@ -165,7 +166,9 @@ export async function copyRest(run: Import, { copied }: { readonly copied: reado
   const title = 'Dump what the subscription does not carry';
   const plan = await dumpOld(run, { ...survey, tables }, { title, options: ['--data-only', '--filter=-'], input });
   const wanted = new Set(tables.map(({ object }) => object));
-  const rows = plan.stages.flat().filter((entry) => isRows(entry) && wanted.has(entry.object));
+  const rows = plan.stages
+    .flatMap(({ entries }) => entries)
+    .filter((entry) => isRows(entry) && wanted.has(entry.object));
   const written = [...new Set(tables.flatMap(({ name, ancestors }) => [name, ...ancestors]))];
   const name = loaderName(run);
   return withLoader(run, async (sessions) => {

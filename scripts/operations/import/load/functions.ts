@@ -21,9 +21,13 @@ export interface OldFunction extends PinnedFunction {
   readonly keepsPath: boolean;
 }
 
-/** The words of a body that follow no dot. */
-const wordsOf = (body: string) =>
-  `select lower(word[1]) from regexp_matches(${body}, '(?:^|[^."[:alnum:]_])"?([[:alnum:]_]+)(?=$|[^."[:alnum:]_]|"[^.])', 'g') word`;
+/** The words of a body that stand beside no dot. */
+const wordsSql = `select lower(word[1]) from regexp_matches(prosrc, '(?:^|[^."[:alnum:]_])"?([[:alnum:]_]+)(?=$|[^."[:alnum:]_]|"[^.])', 'g') word`;
+
+/** An operator that PostgreSQL does not have, or that an extension has for the type of an argument, as hstore has `->`. */
+const hasOperator = `exists (
+  select from regexp_matches(prosrc, '(?<![-+*/<>=~!@#%^&|?.])[-+*/<>=~!@#%^&|?]+', 'g') token join pg_operator o on oprname = token[1]
+   where o.oid >= 16384 and (oprleft >= 16384 and oprleft = any (proargtypes) or oprname not in (select oprname from pg_operator where oid < 16384)))`;
 
 export const functionsSql = `
   with recursive rules (id) as (
@@ -47,7 +51,8 @@ export const functionsSql = `
          coalesce((${ownersPathSql}), ${serversPathSql}) as path,
          (select pg_get_userbyid(datdba) from pg_database where datname = current_database()) as user,
          case when "mustBeImmutable" or p.oid in (select oid from called) or lower(proname) in (table mentioned)
-              then exists (select from (${wordsOf('prosrc')}) words (word) where word in (table names)) else false end as "keepsPath"
+              then exists (select from (${wordsSql}) words (word) where word in (table names)) or ${hasOperator}
+              else false end as "keepsPath"
     from (${pinnableSql}) f join pg_proc p on p.oid = f.name::regprocedure join pg_namespace n on n.oid = pronamespace`;
 
 /**

@@ -15,8 +15,15 @@ export interface Sorting {
   readonly computing: readonly string[];
   /** The functions that get a search_path. */
   readonly functions: readonly { readonly object: string }[];
+  /** `condition` is null unless the table belongs to an extension. */
+  readonly tables: readonly { readonly object: string; readonly condition: string | null }[];
   /** Some rows are loaded through a partitioned table, so pg_restore cannot know when a partition is whole. */
   readonly hasRowsViaRoot: boolean;
+}
+
+export interface Stage {
+  readonly entries: readonly Entry[];
+  readonly isParallel: boolean;
 }
 
 export interface Plan {
@@ -26,7 +33,7 @@ export interface Plan {
   readonly largeObjects: readonly Entry[];
   readonly largeObjectData: readonly Entry[];
   /** All that can run code: definitions, rows, indexes and constraints. The functions of a stage get their path after it. */
-  readonly stages: readonly (readonly Entry[])[];
+  readonly stages: readonly Stage[];
   /** The values of sequences, and the objects of `late`. */
   readonly last: readonly Entry[];
   /** Privileges, comments and the like. They may name a role that the cluster lacks. */
@@ -76,27 +83,35 @@ export function planLoad(listing: string, sorting: Sorting): Plan {
 }
 
 /** As few as possible: each is a run of pg_restore, and only within a run is an index built beside the rows of another table. */
-function inStages(entries: readonly Entry[], { functions, computing, hasRowsViaRoot }: Sorting): Entry[][] {
+function inStages(entries: readonly Entry[], { functions, computing, tables, hasRowsViaRoot }: Sorting): Stage[] {
   const [pinned, computes] = [new Set(functions.map(({ object }) => object)), new Set(computing)];
+  const ofExtensions = new Set(tables.filter(({ condition }) => condition !== null).map(({ object }) => object));
+  // their foreign keys exist already, and only the order of the list respects those
+  const isExtensionsRows = (entry: Entry) => isRows(entry) && ofExtensions.has(entry.object);
   // in a parallel run, a trigger of a partitioned table does not wait for the rows of the partitions
   const isTrigger = ({ text }: Entry) => text.startsWith('TRIGGER ');
-  const ordered = entries.filter((entry) => !isTrigger(entry));
-  const lastRows = hasRowsViaRoot ? ordered.findLast(isRows) : undefined;
-  const stages: Entry[][] = [];
-  let [stage, lacksPaths]: [Entry[], boolean] = [[], false];
+  const extensionsRows = entries.filter(isExtensionsRows);
+  const firstRows = extensionsRows.length > 0 ? entries.find(isRows) : undefined;
+  const lastRows = hasRowsViaRoot ? entries.findLast(isRows) : undefined;
+  const stages: Stage[] = [];
+  let [current, lacksPaths]: [Entry[], boolean] = [[], false];
   const endStage = () => {
-    stages.push(stage);
-    [stage, lacksPaths] = [[], false];
+    stages.push({ entries: current, isParallel: true });
+    [current, lacksPaths] = [[], false];
   };
-  for (const entry of ordered) {
+  for (const entry of entries.filter((one) => !isTrigger(one))) {
     const callsFunctions =
       computes.has(entry.object) || isRows(entry) || /^(INDEX|(CHECK |FK )?CONSTRAINT|TABLE ATTACH) /.test(entry.text);
-    if (lacksPaths && callsFunctions) endStage();
-    stage.push(entry);
+    if ((lacksPaths && callsFunctions) || entry === firstRows) endStage();
+    if (entry === firstRows) stages.push({ entries: extensionsRows, isParallel: false });
+    if (!isExtensionsRows(entry)) current.push(entry);
     lacksPaths ||= pinned.has(entry.object);
     if (entry === lastRows) endStage();
   }
-  return [...stages, stage, entries.filter(isTrigger)].filter(({ length }) => length > 0);
+  endStage();
+  return [...stages, { entries: entries.filter(isTrigger), isParallel: false }].filter(
+    (stage) => stage.entries.length > 0,
+  );
 }
 
 /** The lines of `pg_dump --filter` that leave out the rows of `tables`. */
