@@ -57,7 +57,7 @@ describe.each([
   async function check(settings: object | undefined, asSuperuser: boolean, source = old) {
     const declared = settings === undefined ? { roles: [], databases: [] } : declare(settings);
     const database = source.database ?? '';
-    const target = { ...(await readPrimary(primary, database)), database, declared, packages: [] };
+    const target = { ...(await readPrimary(primary, database)), database, declared, isEmpty: true, packages: [] };
     const facts = await readOldDatabase(source, target.lockTable, []);
     const findings = judge(await readOldServer(source), facts, target, asSuperuser);
     const declaring = { isOwnStack: false, deploy: 'start' };

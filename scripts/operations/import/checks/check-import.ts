@@ -36,9 +36,11 @@ export async function checkImport(run: Import): Promise<Checked> {
   const applied = records.get(declarationRecord);
   if (applied === undefined)
     throw new UserError(`cluster ${live.prefix} was last deployed by an earlier release; deploy first`);
+  const occupied = facts.text === null ? undefined : await whyNotEmpty(primary, database);
   const target: Target = {
     ...facts,
     database,
+    isEmpty: occupied === undefined,
     declared: applied.catalog ?? { roles: [], databases: [] },
     packages: packagesOf(applied.cluster.server).filter((entry) => entry !== '' && !isFingerprint(entry)),
   };
@@ -52,8 +54,7 @@ export async function checkImport(run: Import): Promise<Checked> {
     isReadable && run.way === 'subscription' ? await checkSubscription(run) : { problems: [], keyless: [] };
   findings.push(...problems.map((text) => ({ text })));
   // the copy of a trial gets another name
-  const occupied = target.text === null || run.way === 'trial' ? undefined : await whyNotEmpty(primary, database);
-  if (occupied !== undefined) findings.unshift({ text: occupied });
+  if (occupied !== undefined && run.way !== 'trial') findings.unshift({ text: occupied });
 
   const isOwnStack = applied.cluster.ownStack === true;
   const declaring = { isOwnStack, deploy: isOwnStack ? stackDeploy : commandName('start') };

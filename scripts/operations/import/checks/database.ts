@@ -95,8 +95,9 @@ function localeFindings(
   const name = quoted(target.database);
   const difference = `the old database has the locale ${describe(old)} and ${shownName(target.database)} would have ${now}, so text would sort and change case differently`;
   // only a database that was created by hand has a locale that cannot be declared
-  if (chosen !== undefined || (present !== undefined && declarableLocale(present) === undefined))
-    return [{ text: difference, isNote: true }];
+  const isChosen = chosen !== undefined || (present !== undefined && declarableLocale(present) === undefined);
+  // the advice below drops the database
+  if (isChosen || !target.isEmpty) return [{ text: difference, isNote: true }];
   const run = (statement: string) => psqlCommand('', 'postgres', statement);
   const accept = `To accept the difference, declare the database with the locale ${now}`;
   const drop = present === undefined ? [] : [`drop the empty database with ${run(`drop database ${name}`)}`];

@@ -33,7 +33,7 @@ export async function whyNotEmpty(session: Session, database: string): Promise<s
     objects[0]?.total,
   );
   return terminalLine(
-    `database ${shownName(database)} of the cluster is not empty, and an import overwrites nothing: it has ${some}; drop these, or declare another database and name it with --database`,
+    `database ${shownName(database)} of the cluster is not empty, and an import overwrites nothing: it has ${some}; declare another database and name it with --database, or drop these if you no longer need them`,
   );
 }
 

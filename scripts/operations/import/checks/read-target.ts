@@ -38,6 +38,8 @@ export interface Primary {
 export interface Target extends Primary {
   /** The one that is to get the copy. */
   readonly database: string;
+  /** Nothing would be lost if it were dropped. */
+  readonly isEmpty: boolean;
   readonly declared: Pick<Catalog, 'roles' | 'databases'>;
   /** Those with a name. A file has only a fingerprint on the servers. */
   readonly packages: readonly string[];

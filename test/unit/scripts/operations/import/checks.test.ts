@@ -34,7 +34,7 @@ const plainOld: OldDatabase = {
 const plainTarget: Target = {
   ...{ version: 17, instance: 'new', text: builtin, databases: ['postgres', 'shop'], roles: [role('shop')] },
   ...{ offers: [], libraries: ['pg_stat_statements'], collations: [], roleSettings: ['search_path'] },
-  ...{ librarySettings: {}, lockTable, wal: 1, database: 'shop', declared: declaring(), packages: [] },
+  ...{ librarySettings: {}, lockTable, wal: 1, database: 'shop', isEmpty: true, declared: declaring(), packages: [] },
 };
 const newCluster = { declared: { roles: [], databases: [] }, text: null, roles: [], databases: ['postgres'] };
 
@@ -151,6 +151,12 @@ describe('another locale', () => {
     const { refusal, edit } = check({ old: { text: libc(name) } });
     expect(edit).toMatchObject({ databases: { shop: { owner: 'shop', locale } } });
     expect(refusal).toContain('drop database "shop"');
+  });
+
+  it('never has a database dropped that is not empty', () => {
+    expect(JSON.stringify(check({ old: { text: libc('en_US.utf8') }, target: { isEmpty: false } }))).not.toContain(
+      'drop',
+    );
   });
 
   it.each([libc('en_US.utf8'), libc('C', { provider: 'icu', locale: 'de' }), libc('English_United States.1252')])(
