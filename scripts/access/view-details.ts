@@ -120,6 +120,8 @@ export interface PoolerView {
   readonly session?: Pick<PoolerView, 'port' | 'problem'>;
   /** With `hosts`: the running servers to which it cannot connect. @default - none is known */
   readonly unreached?: readonly UnreachedServer[] | undefined;
+  /** The clients that wait for a connection of a pool. @default - it leads to no server now, or did not tell */
+  readonly waiting?: WaitingClients;
 }
 
 export interface UnreachedServer {
@@ -147,6 +149,10 @@ export interface PendingSettings {
 const time = z.string().transform((text) => new Date(text).toISOString());
 
 const bytes = z.coerce.number();
+
+const waitingClients = z.object({ clients: z.number(), longestSeconds: z.number() });
+
+export type WaitingClients = z.infer<typeof waitingClients>;
 
 export const pressure = z.object({
   /** Set if archiving fails, stalls or has no command; null if it works or is not needed. */
@@ -197,6 +203,8 @@ export const pressure = z.object({
   transaction: z
     .object({ pid: z.number(), user: z.string().nullable(), state: z.string().nullable(), since: time })
     .nullable(),
+  /** The clients that wait for a lock; null if there are none. */
+  waiting: waitingClients.nullish(),
   /** On a standby: why replay is stalled. */
   replay: z
     .object({

@@ -1,4 +1,4 @@
-/** Reads backlogs that can eventually stop a server or slow a failover: WAL, slots, transactions and replay. */
+/** Reads backlogs that can eventually stop a server or slow a failover: WAL, slots, transactions, locks and replay. */
 import { statusLimit } from '../../cluster/health-limits.js';
 import { readEach, type OnUnknown, type ServerEndpoint, type Sql } from '../access/sql.js';
 import { pressure, type Pressure } from '../access/view-details.js';
@@ -50,6 +50,12 @@ const query = `
     select json_build_object('pid', pid, 'user', usename, 'state', state, 'since', xact_start) from sessions
      where not standby and (backend_xmin is not null or backend_xid is not null) order by xact_start limit 1
   ) as transaction, (
+    -- reading pg_locks briefly holds up all locking, so it is read only if a session waits
+    select json_build_object('clients', count(*), 'longestSeconds', greatest(floor(extract(epoch from clock_timestamp() - min(waitstart))), 0))
+      from pg_locks
+     where exists (select from sessions where wait_event_type = 'Lock') and not granted and pid in (select pid from sessions)
+    having count(*) > 0
+  ) as waiting, (
     select json_build_object('paused', pg_get_wal_replay_pause_state() = 'paused', 'blocker', (
       select json_build_object('pid', s.pid, 'user', s.usename, 'writesToClient', s.wait_event is not distinct from 'ClientWrite', 'since', s.xact_start)
         from startup, sessions s where blockers = '{}' or s.pid = any (blockers)

@@ -25,6 +25,7 @@ import { takeoverRemarks } from './takeover.js';
 import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
 import { versionRemarks } from './version.js';
+import { waitingRemarks } from './waiting-clients.js';
 import { storageRemarks } from './storage.js';
 
 /** Report a standby that lags by at least this many bytes. */
@@ -39,6 +40,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...takeoverRemarks(view, problems),
     ...architectureRemarks(view),
     ...slowRemarks(view),
+    ...waitingRemarks(view),
     ...versionRemarks(view),
     ...firewallRemarks(view),
     ...networkRemarks(view),

@@ -21,6 +21,7 @@ import { lacksBackups, noBackupsSentence } from './no-backups.js';
 import { remarksOf } from './remarks.js';
 import { durationText, followFactsOf, standbyOf } from './standby.js';
 import { healthSentence } from './verdict.js';
+import { waitingRemarks } from './waiting-clients.js';
 
 const unknown = 'not known';
 const none = '-';
@@ -37,7 +38,7 @@ export function shortStatus(view: ClusterView, colours: Paint = plain): string {
     ...(lacksBackups(view) ? [paint.notable(noBackupsSentence(view.prefix))] : []),
     ...noFirewallLines(view).map(paint.notable),
     // a receiver that was never called raises no alarm, so nothing else may tell of this
-    ...heartbeatRemarks(view).map((remark) => paint.notable(`Warning: ${remark}`)),
+    ...urgentRemarks(view).map((remark) => paint.notable(`Warning: ${remark}`)),
   ];
   const blocks = [findings, serverTable(view, paint), omittedWarnings(view).map(paint.notable)];
   return blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
@@ -49,8 +50,13 @@ function failoverWarning(view: ClusterView): string[] {
   return [`Failover safe now: ${failoverSentence(view)}`];
 }
 
+/** The remarks that even the short status shows. */
+function urgentRemarks(view: ClusterView): string[] {
+  return [...waitingRemarks(view), ...heartbeatRemarks(view)];
+}
+
 function omittedWarnings(view: ClusterView): string[] {
-  const length = remarksOf(view).length - heartbeatRemarks(view).length;
+  const length = remarksOf(view).length - urgentRemarks(view).length;
   if (length === 0) return [];
   return [`${commandName('status')} also shows ${length === 1 ? '1 warning' : `${length} warnings`}.`];
 }

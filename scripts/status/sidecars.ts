@@ -131,7 +131,12 @@ async function readPooler(
     const why = now.failure ?? (isUnchanged ? atLogin : undefined);
     return why && (fullServer.test(why) ? fullProblem : `${why}; ${brokenAdvice(container, dockerOn(engine))}`);
   };
-  return { ...viewOf(now.to, problemOf(atPool), problemOf(atSession)), ...(unreached.length > 0 && { unreached }) };
+  return {
+    ...viewOf(now.to, problemOf(atPool), problemOf(atSession)),
+    ...(unreached.length > 0 && { unreached }),
+    // during a switchover or without a server, clients are meant to wait
+    ...(now.serves && now.waiting && { waiting: now.waiting }),
+  };
 }
 
 /** @param servers those whose ports the same command tries */
@@ -147,8 +152,10 @@ export async function readPoolerState(
       : snippets.poolerStateAndPorts(addressesOf(servers), quickTry);
   const { ok, problem, stdout } = await runIn(docker, container, command, { deadline });
   const to = /^target=(.+)$/m.exec(stdout)?.[1]?.split(' ') ?? [];
+  const queue = /^waiting=(\d+) (\d+)$/m.exec(stdout);
   return {
     to,
+    waiting: queue === null ? undefined : { clients: Number(queue[1]), longestSeconds: Number(queue[2]) },
     serves: ok && to.length > 0 && !stdout.includes('held=yes'),
     password: /:pgraft_pooler:(.+)$/m.exec(stdout)?.[1] ?? '',
     failure: ok ? undefined : problem,

@@ -20,7 +20,9 @@ const linkedWal = `find ${versionDirectory}/main/pg_wal -ignore_readdir_race -ma
 const packages =
   "dpkg-query --show --showformat='${db:Status-Status} ${Package} ${Version}\\n' | sed -n 's/^installed //p'";
 
-const poolerState = 'pgraft-pooler state && cat /var/lib/pgraft-pooler/pgpass';
+/** The second line of images/pooler/lookup/reach.c, which an older pooler lacks. */
+const poolerQueue = `bash -c '{ read -t 0.5 && read -t 0.5 && echo "$REPLY"; } </dev/tcp/127.0.0.1/5434; true' 2>/dev/null`;
+const poolerState = `pgraft-pooler state && cat /var/lib/pgraft-pooler/pgpass && ${poolerQueue}`;
 /** Takes seconds as $0, and addresses. It sends nothing, because PostgreSQL would log that. 124: the time is over. */
 const tryPorts = `timeout "$0" bash -c 'for one; do
     (true <>"/dev/tcp/\${one%:*}/\${one#*:}" && echo "reached=$one") 2>/dev/null &

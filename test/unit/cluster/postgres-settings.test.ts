@@ -77,6 +77,8 @@ describe('PostgreSQL settings', () => {
       'io_method',
       'jit',
       'log_line_prefix',
+      'log_lock_waits',
+      'log_temp_files',
       'log_timezone',
       'max_standby_archive_delay',
       'max_standby_streaming_delay',

@@ -52,7 +52,7 @@ async function statusWith({ open, views: [before, after] = [healthy, healthy], a
   const docker: Docker = {
     ...fakeDocker(containers, () => ok()),
     async exec(_, [program = '', ...words]) {
-      const own = words.map((word) => word.replace(/pgraft-pooler state && cat \S+pgpass/, state));
+      const own = words.map((word) => word.replace(/pgraft-pooler state && cat \S+pgpass && bash -c '[^']+'/, state));
       return answers[(commands += 1)] ?? ok((await promisify(execFile)(program, own)).stdout);
     },
   };
