@@ -17,7 +17,7 @@ const cases = [
 /** Each table has a sequence in use, a TOAST table, and an unused index, for which every standby has to be asked. */
 const createTables = (count: number) => `
   do $$ begin for n in 1..${count} loop
-    execute format('create table t%s (id serial primary key, note text); create index on t%1$s (note); insert into t%1$s default values', n);
+    execute format('create table t%s (id serial primary key, note text); create index on t%1$s (note); insert into t%1$s values (setval(''t%1$s_id_seq'', 50000))', n);
     if n % 100 = 0 then commit; end if;
   end loop; end $$`;
 

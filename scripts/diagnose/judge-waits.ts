@@ -50,7 +50,9 @@ function explain(root: Party): Explanation {
   const cause = `${sessionText(holder)} on ${server.name} ${doingText(holder)}`;
   // the server defers the end of such a session
   if (holder.waitEvent === 'SyncRep' && (holder.stateSeconds ?? 0) >= limits.wait) return { cause, ...seeStatus };
-  if (holder.seconds !== null && holder.seconds < 1 && root.blocked.every(({ waits }) => waits?.lock === 'a row')) {
+  // a root that waits has lost its own blocker during the reading
+  const isPassing = root.waits !== null || (holder.seconds !== null && holder.seconds < 1);
+  if (isPassing && root.blocked.every(({ waits }) => waits?.lock === 'a row')) {
     const remedy = 'Ending one would not help. Let fewer clients change the same row at once';
     return { cause: 'many short transactions take turns at the same row', remedy, command: null };
   }

@@ -31,21 +31,20 @@ const table = z.object({
 /** The largest tables, and those with the most dead rows beyond their live ones. A catalog counts only if it has grown. */
 const tables = `
   with owners as (
-    select oid, reltoastrelid from pg_class where relkind in ('r', 'm') and relpersistence <> 't' and not relisshared
+    select oid, reltoastrelid from pg_class
+     where relkind in ('r', 'm') and relpersistence <> 't' and not relisshared and (oid >= ${firstUserOid} or relpages > 2048)
   ), heaps as (
     select oid as owner, oid as file from owners union all select oid, reltoastrelid from owners where reltoastrelid <> 0
   ), sizes as (
     select owner, sum(${bytesOf('file')}) as bytes, pg_stat_get_live_tuples(owner) as live, pg_stat_get_dead_tuples(owner) as dead
       from (table heaps union all select owner, indexrelid from heaps join pg_index on indrelid = file) files group by owner
-  ), notable as (
-    select * from sizes where owner >= ${firstUserOid} or bytes > 32 * 1024 * 1024
   )
   select ${nameOf('c')} as name, bytes, case when live = 0 and dead = 0 then greatest(reltuples, 0)::bigint else live end as rows,
          dead as "deadRows",
          c.oid in (select relid from pg_stat_progress_vacuum where datname = current_database()) is true as "isVacuumed",
          current_setting('autovacuum')::bool and coalesce((select option_value::bool from pg_options_to_table(reloptions)
                                                             where option_name = 'autovacuum_enabled'), true) as "hasAutovacuum"
-    from ((table notable order by bytes desc limit 10) union (select * from notable where dead > live order by dead desc limit 10)) chosen
+    from ((table sizes order by bytes desc limit 10) union (select * from sizes where dead > live order by dead desc limit 10)) chosen
     join pg_class c on c.oid = owner`;
 
 const invalidIndex = z.object({
