@@ -71,14 +71,26 @@ function rolesSql({ roles }: Survey): string {
   );
 }
 
+/** The cluster's default locale is built into PostgreSQL 17. An older server takes the C library's, which sorts alike. */
+function creationSql({ database: { name, owner, locale } }: Survey): string {
+  const create = (options: string) =>
+    `create database ${quoted(name)} owner ${quoted(owner)} template template0 ${options};`;
+  const ofLibrary = locale.replace(/(lc_collate (\S+) lc_ctype \2) locale_provider builtin builtin_locale \2$/, '$1');
+  if (ofLibrary === locale) return create(locale);
+  return [
+    `select current_setting('server_version_num')::int >= 170000 as has_builtin_locales \\gset`,
+    ...['\\if :has_builtin_locales', create(locale), '\\else', create(ofLibrary), '\\endif'],
+  ].join('\n');
+}
+
 function databaseSql(survey: Survey): string {
-  const { name, owner, locale } = survey.database;
+  const { name } = survey.database;
   const database = `database ${quoted(name)}`;
   const settings = survey.settings.filter(({ line }) => isPortable(line));
   // a URL can spell every name
   const url = `postgresql:///${encodeURIComponent(name).replaceAll("'", '%27')}`;
   return [
-    `create ${database} owner ${quoted(owner)} template template0 ${locale};`,
+    creationSql(survey),
     `revoke all on ${database} from public;`,
     ...survey.grants,
     ...settings.map(

@@ -18,6 +18,8 @@ const settings = [...withJobs, 'cron.use_background_workers=on', 'max_worker_pro
 let source: PlainServer;
 let files = 0;
 
+const asInCluster = `template template0 locale_provider builtin locale 'C.UTF-8'`;
+
 const roles = `
   create role shop login password 'of shop' createdb connection limit 7;
   create role "we'b \\ é" login noinherit password 'of web' valid until '2100-01-01' in role shop, pg_monitor;
@@ -49,7 +51,10 @@ const definitions = `
 
 beforeAll(async () => {
   source = await PlainServer.start({ image: ensureImageWithPackages(), settings });
-  await source.sql('postgres', `${roles}; create database shop owner shop; create database maps owner shop`);
+  await source.sql(
+    'postgres',
+    `${roles}; create database shop owner shop ${asInCluster}; create database maps owner shop`,
+  );
   await source.sql('shop', `${comparedDatabase}; ${withoutSchemas}`);
   await source.sql(
     'postgres',
