@@ -92,7 +92,7 @@ async function stopScheduler(session: Session, scheduler: Scheduler & JobTable) 
  * Prints the texts that `update` returns, as JSON. A database's owner may own the table, and its constraints then run that
  * role's code. The refresh of a materialized view runs as the view's owner, and unlike SET ROLE it cannot be left.
  */
-export function asOwnerSql(update: string, owner: string): string {
+function asOwnerSql(update: string, owner: string): string {
   const schema = `pgraft_${randomBytes(8).toString('hex')}`;
   // pg_cron's trigger needs its library. A prepared transaction would hold its locks for ever
   return `

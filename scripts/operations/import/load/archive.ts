@@ -1,5 +1,6 @@
 /** The dump in the workspace, and the programs that write and read it. No row passes through this process. */
 import { psql, readRows, runProgram, type Session } from '../../../access/programs.js';
+import { isRefusal, UserError } from '../../../lib/errors.js';
 import { count, listSome } from '../../../plan/format.js';
 import { sizeText } from '../../../status/format.js';
 import type { Entry } from '../../backups/database/dump-plan.js';
@@ -10,6 +11,20 @@ import { omittedExtensions, type Survey } from './survey.js';
 
 const pathOf = ({ workspace }: Import) => `${workspace.directory}/dump`;
 const listOf = (entries: readonly Entry[]) => entries.map(({ id }) => `${id};\n`).join('');
+
+/** What the user reads when pg_dump or pg_restore has failed. Their warnings come first, and are not the cause. */
+export function failureText(what: string, problem: string, mayLackRights = false): string {
+  const cause = problem.replace(/^.*?pg_(dump|restore): error: /s, '');
+  const fix =
+    mayLackRights && /permission denied|must be (superuser|owner)/.test(cause)
+      ? "\nThe load runs without a superuser's rights. If you trust every role that owns a function in the old database, add --as-superuser."
+      : '';
+  return `${what} has failed: ${cause}${fix}`;
+}
+
+const explaining = (what: string, mayLackRights?: boolean) => (error: unknown) => {
+  throw isRefusal(error) ? new UserError(failureText(what, error.message, mayLackRights)) : error;
+};
 
 export interface DumpOptions {
   readonly title: string;
@@ -34,7 +49,8 @@ export async function dumpOld(run: Import, survey: Survey, { title, options, inp
     const [bytes, files] = (await runProgram({ session, command: ['sh', '-c', script, pathOf(run)] })).split('\n');
     return `${sizeText(Number(bytes))} written, from ${files ?? 0} of ${count(survey.tables.length, 'table')}`;
   };
-  return planLoad(await withProgress(run, title, look, async () => runProgram({ session, command }, input)), survey);
+  const dump = async () => runProgram({ session, command }, input).catch(explaining('the dump of the old database'));
+  return planLoad(await withProgress(run, title, look, dump), survey);
 }
 
 export async function removeDump(run: Import): Promise<void> {
@@ -52,7 +68,9 @@ export async function restore(
 ): Promise<void> {
   if (entries.length === 0) return;
   const command = ['pg_restore', `--dbname=${run.staging}`, '--no-password', '--exit-on-error', ...restoreOptions];
-  await runProgram({ session, command: [...command, ...options, pathOf(run)] }, listOf(entries));
+  await runProgram({ session, command: [...command, ...options, pathOf(run)] }, listOf(entries)).catch(
+    explaining('the load', session.login !== undefined && !run.asSuperuser),
+  );
 }
 
 /** Prints only its errors, each in a line and without the statement, which may have a password. */

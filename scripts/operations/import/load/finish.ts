@@ -17,7 +17,7 @@ export interface Finished {
   readonly swapSql: string;
 }
 
-/** It can be repeated. The jobs stay off until startJobs(). */
+/** It can be repeated. No job runs before startJobs(), and none ever in the copy of a trial. */
 export async function finishCopy(run: Import): Promise<Finished> {
   const [staging, [old]] = await Promise.all([
     run.primary(run.staging),
@@ -27,7 +27,7 @@ export async function finishCopy(run: Import): Promise<Finished> {
     ),
   ]);
   if (old === undefined) throw new Error('the old database was not read');
-  await stopJobsIn(staging);
+  if (run.way === 'trial') await stopJobsIn(staging);
   const script = `
     begin;
     ${unpinSql(old.functions.filter(({ keepsPath }) => !keepsPath))}

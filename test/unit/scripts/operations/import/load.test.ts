@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../../scripts/operations/backups/database/dump-plan.js';
-import { errorsIn } from '../../../../../scripts/operations/import/load/archive.js';
+import { errorsIn, failureText } from '../../../../../scripts/operations/import/load/archive.js';
 import { pathOf } from '../../../../../scripts/operations/import/load/functions.js';
 import { grantNotes } from '../../../../../scripts/operations/import/load/parts.js';
 import { planLoad, withoutRowsFilter, type Sorting } from '../../../../../scripts/operations/import/load/plan.js';
@@ -128,6 +128,15 @@ describe("a function's path", () => {
   it("names the old owner's schema, and ends with the function's own", () => {
     expect(pathOf({ path: '"$user", public', user: 'Shop', schema: 'app' })).toEqual(['Shop', 'public', 'app']);
     expect(pathOf({ path: '""', user: 'shop', schema: 'app' })).toEqual(['app']);
+  });
+});
+
+describe('a failed load', () => {
+  it('names the cause, and --as-superuser only if the loader has lacked a right', () => {
+    const denied = 'pg_restore: warning: slow; pg_restore: error: ERROR:  must be owner of table t';
+    expect(failureText('the load', denied)).toBe('the load has failed: ERROR:  must be owner of table t');
+    expect(failureText('the load', denied, true)).toContain('add --as-superuser');
+    expect(failureText('the load', 'pg_restore: error: disk full', true)).toBe('the load has failed: disk full');
   });
 });
 
