@@ -15,7 +15,7 @@ import { expectNoFile } from '../operations/dump/new-file.js';
 import { startJobsSql } from '../operations/dump/script.js';
 import type { Survey } from '../operations/dump/survey.js';
 import { findRefusal } from '../operations/entry/enter.js';
-import { primarySessions } from '../operations/import/open-import.js';
+import { primarySessions } from '../operations/import/primary.js';
 import { sizeText } from '../status/format.js';
 
 export const command = openCommand('dump')

@@ -8,7 +8,6 @@ import { applyCatalog } from '../../catalog/apply.js';
 import { UserError } from '../../lib/errors.js';
 import { whyNotEmpty } from './checks/empty.js';
 import { startJobs } from './load/jobs.js';
-import { removeLoadLeftovers } from './load/loader.js';
 import { commitMark, replacedName } from './names.js';
 import type { Commit } from './swap.js';
 import { cleanOldServer } from './take-back.js';
@@ -27,7 +26,6 @@ export async function finishImport(run: Import, commit: Commit, onServing?: () =
   );
   // first, because the sessions of the standbys stay in that database until it is gone
   const isDropped = await dropReplaced(run);
-  await removeLoadLeftovers(run);
   if (copy?.name === database) {
     const catalog = (await readServerRecords(live.prefix, live.docker)).get(declarationRecord)?.catalog;
     if (catalog !== undefined) await applyCatalog(catalog, live, report);

@@ -119,13 +119,13 @@ export async function moveByCutOver(run: Import, attempt: Attempt): Promise<void
     `select pg_terminate_backend(pid) from pg_stat_activity where datname = '${run.staging}' and backend_type = 'client backend'`,
   );
   await askForOutage(run, attempt);
-  let samePrimary = await pinPrimary(run);
+  const outage = { samePrimary: async () => run.primary() };
   const { totals, notes } = await cutOver(run, async () => {
-    samePrimary = await pinPrimary(run);
+    outage.samePrimary = await pinPrimary(run);
     await beginOutage(run, attempt);
   });
   showNotes(run, { notes });
-  await commit(run, attempt, totals, samePrimary);
+  await commit(run, attempt, totals, outage.samePrimary);
 }
 
 /** For a cut-over that was killed between the end of its subscription and the swap. */
@@ -149,13 +149,12 @@ async function commit(
       if (attempt.stake === 'lock-out') attempt.stake = 'all';
       await endSubscription(run);
     }
-    const { notes, swapSql } = await finishCopy(run);
+    const [{ notes, swapSql }, record] = await Promise.all([finishCopy(run), readRecord(run.workspace.old)]);
     const primary = await samePrimary();
-    await runSql(primary, withoutLockOutSql(staging, await readRecord(run.workspace.old)));
-    const inherited = inheritanceSql(staging, await readDeclared(run, primary));
-    await expectEmpty(primary, database);
+    const [declared] = await Promise.all([readDeclared(run, primary), expectEmpty(primary, database)]);
+    const preparation = [withoutLockOutSql(staging, record), swapSql, inheritanceSql(staging, declared)].join(';\n');
     attempt.stake = 'all-unless-committed';
-    await swap(run, primary, `${swapSql};\n${inherited}`, totals);
+    await swap(run, primary, preparation, totals);
     return { notes };
   });
   showNotes(run, finished);

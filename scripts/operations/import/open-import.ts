@@ -4,8 +4,9 @@ import { runSql } from '../../access/programs.js';
 import { escapeLiteral as literal } from '../../access/sql.js';
 import type { Report } from '../../lib/report.js';
 import { applicationName, importId, stagingName } from './names.js';
+import { primarySessions } from './primary.js';
 import type { Import, ImportRequest, Workspace } from './types.js';
-import { findPrimary, withWorkspace } from './workspace.js';
+import { withWorkspace } from './workspace.js';
 
 export interface ImportTools {
   readonly live: Live;
@@ -24,13 +25,6 @@ export interface CommandTools extends ImportTools {
 }
 
 const systemSql = 'select system_identifier from pg_control_system();';
-
-export function primarySessions(live: Live, end: AbortSignal): Import['primary'] {
-  return async (database = 'postgres') => {
-    const container = await findPrimary(live, end);
-    return { engine: live.docker.engineOf(container), container, database, end };
-  };
-}
 
 export async function withImport<T>(
   request: ImportRequest,

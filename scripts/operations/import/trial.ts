@@ -11,10 +11,10 @@ import { withSnapshot } from './compare/snapshot.js';
 import { showNotes } from './finish.js';
 import { copyDatabase } from './load/copy.js';
 import { finishCopy } from './load/finish.js';
-import { removeLoadLeftovers } from './load/loader.js';
 import { checkAndTell } from './move.js';
 import { trialName } from './names.js';
-import { primarySessions, withImport, type CommandTools } from './open-import.js';
+import { withImport, type CommandTools } from './open-import.js';
+import { primarySessions } from './primary.js';
 import { createStaging, dropStaging } from './staging.js';
 import { renameDatabases } from './swap.js';
 import { dropStagings } from './take-back.js';
@@ -89,7 +89,6 @@ async function copy(run: Import, name: string): Promise<Tried> {
      alter database ${staging} rename to ${quoted(name)}`,
   );
   const outage = live.clock.now() - start;
-  await removeLoadLeftovers(run);
   for (const problem of writerProblems(await readWriters(run))) report.note(`Before the move: ${problem}`);
   return { totals, owner, outage };
 }

@@ -11,21 +11,19 @@ import { readFileSync } from 'node:fs';
 import { commandName } from '../../../base/commands.mjs';
 import { portsInside, type Endpoint } from '../../../cluster/endpoints.js';
 import { networkName } from '../../../cluster/topology.js';
-import { answeringObjects, type Container } from '../../access/docker.js';
+import { answeringObjects } from '../../access/docker.js';
 import type { Engine } from '../../access/engine.js';
 import { volumeDirectory } from '../../access/image/paths.js';
 import type { Live } from '../../access/open.js';
 import { readRows, runProgram, type Session } from '../../access/programs.js';
-import { readExistingCluster } from '../../access/read.js';
-import { borrowSecrets } from '../../access/recover-secrets.js';
 import { runArguments } from '../../access/temporary-container.js';
-import { primaryOf } from '../../access/view.js';
-import { stoppableClock } from '../../lib/cancellation.js';
+import type { NodeView } from '../../access/view.js';
+import { superuserPassword } from '../../catalog/session.js';
 import { collectErrors } from '../../lib/child-errors.js';
 import { waitForExit } from '../../lib/command.js';
-import { isRefusal, messageOf, unlessRefusal, UserError } from '../../lib/errors.js';
-import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { isRefusal, messageOf, unlessInterrupted, UserError } from '../../lib/errors.js';
 import { namesFile, parameterVariables, serverText } from './address.js';
+import { findPrimary, tryFindPrimary } from './primary.js';
 import type { OldAddress, Workspace } from './types.js';
 
 export interface OldLogin {
@@ -42,20 +40,6 @@ const newSettings = { idle_session_timeout: 140_000, event_triggers: 170_000, tr
 
 const unknownTo = (version: number) =>
   Object.entries(newSettings).flatMap(([name, since]) => (version < since ? name : []));
-
-/** Waits for a server that accepts writes. @returns its container */
-export async function findPrimary(live: Live, end: AbortSignal): Promise<string> {
-  const probe = async () => {
-    const container = await tryFindPrimary(live);
-    return container === undefined ? notYet('no server accepts writes') : found(container);
-  };
-  const clock = stoppableClock(live.clock, end);
-  return waitUntil('the primary', probe, { deadline: 60_000, fix: `${commandName('status')} tells why`, clock });
-}
-
-async function tryFindPrimary(live: Live): Promise<string | undefined> {
-  return primaryOf(await readExistingCluster(live, { askEntryPoint: false }))?.container;
-}
 
 /**
  * Runs `work` with a workspace. The container and all programs in it end with `work`, or with this process.
@@ -99,9 +83,9 @@ export async function withWorkspace<T>(
 
 /** The primary's machine. Any other will do without a primary, because the old database must then still be reopened. */
 async function choosePlace(live: Live): Promise<{ engine: Engine; image: string }> {
-  const primary = await tryFindPrimary(live).catch(unlessRefusal);
+  const primary = await tryFindPrimary(live).catch(unlessInterrupted);
   const { containers } = await answeringObjects(live.prefix, live.docker);
-  const server = containers.find(({ container }) => container === primary) ?? containers[0];
+  const server = containers.find(({ container }) => container === primary?.container) ?? containers[0];
   if (server?.image === undefined)
     throw new UserError(`no server of cluster ${live.prefix} was found; ${commandName('status')} tells why`);
   const engine = live.docker.engineOf(server.container);
@@ -168,17 +152,17 @@ function loginProblem(address: OldAddress, { machine, name }: Engine, problem: s
 function primaryOpener(live: Live, inside: Session): Workspace['toPrimary'] {
   return async (database, login) => {
     const primary = await findPrimary(live, inside.end);
-    const { containers } = await answeringObjects(live.prefix, live.docker);
-    const server = containers.find(({ container }) => container === primary);
-    const endpoint = server && (await endpointFrom(inside.engine, live, server));
-    // the password of this checkout may be out of date
-    const password = login?.password ?? (await borrowSecrets(live.docker, live.prefix))?.superuser_password;
-    if (endpoint === undefined || password === undefined)
-      throw new UserError(`${primary} has not told its address and password; ${commandName('status')} tells why`);
+    const [endpoint, passwords] = await Promise.all([
+      endpointFrom(inside.engine, live, primary),
+      // after findPrimary(), whose login replaces an outdated password
+      storePassword(inside, login?.password ?? superuserPassword(live)),
+    ]);
+    if (endpoint === undefined)
+      throw new UserError(`${primary.container} has no address; ${commandName('status')} tells why`);
     const variables = {
       PGHOST: endpoint.host,
       PGPORT: String(endpoint.port),
-      PGPASSFILE: await storePassword(inside, password),
+      PGPASSFILE: passwords,
       PGCONNECT_TIMEOUT: '20',
     };
     return { ...inside, database, variables, ...(login && { login: login.name }) };
@@ -186,9 +170,9 @@ function primaryOpener(live: Live, inside: Session): Workspace['toPrimary'] {
 }
 
 /** On its own machine a server is reached directly, because Docker's proxy of a published port would copy every byte. */
-async function endpointFrom(engine: Engine, live: Live, server: Container): Promise<Endpoint | undefined> {
-  if (live.docker.engineOf(server.container) !== engine) return server.postgres;
+async function endpointFrom(engine: Engine, live: Live, server: NodeView): Promise<Endpoint | undefined> {
+  if (live.docker.engineOf(server.container) !== engine) return server.endpoint;
   const format = `{{with index .NetworkSettings.Networks "${networkName(live.prefix)}"}}{{.IPAddress}}{{end}}`;
   const [host] = (await engine.rows(['container', 'inspect', '--format', format, server.container])).flat();
-  return host === undefined ? server.postgres : { host, port: portsInside.postgres };
+  return host === undefined ? server.endpoint : { host, port: portsInside.postgres };
 }

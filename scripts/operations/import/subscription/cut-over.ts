@@ -9,7 +9,7 @@ import { terminalLine } from '../../../lib/terminal-text.js';
 import { someOf } from '../../../preflight/findings.js';
 import { compareCopy, CopyDiffersError, type Compared } from '../compare/compare-copy.js';
 import { copyRest } from '../load/copy.js';
-import { primarySessions } from '../open-import.js';
+import { primarySessions } from '../primary.js';
 import type { Import } from '../types.js';
 import { copyAgain, freeze, resume, subscriptionSql } from './control.js';
 import { catchUp } from './follow.js';
