@@ -54,10 +54,10 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
     primary,
     `create database ${database} template template0 ${dump.database.locale} allow_connections false;
      revoke all on database ${database} from public;
-     grant all on database ${database} to ${quoted(owner.name)};
      alter database ${database} allow_connections true`,
   );
   const { updated, absent } = await createExtensions(dump.contents, superuser, owner.name);
+  await runSql(superuser, `grant all on database ${database} to ${quoted(owner.name)}`);
   // each object takes a lock when it gets its owner, and a transaction's usual share is 64
   await load(dump.plan.largeObjects, superuser, ['--file=-'], ['--transaction-size=50']);
   await runSql(superuser, adoptLargeObjectsSql(dump.database.owner, owner.name));
