@@ -40,9 +40,9 @@ export async function copyDatabase(
   return withLoader(run, async (sessions) => {
     // first, because it is quick, and can fail
     const notes = await prepare(run, sessions, survey, part === 'all' ? survey.tables : []);
-    const plan = await dumpOld(run, survey, { title: `Dump the old ${what}`, options });
+    const plan = await dumpOld(run, survey, { title: `the old ${what} is dumped`, options });
     const look = async () => loadProgress(sessions.superuser, survey);
-    await withProgress(run, `Load the ${what}`, look, async () => {
+    await withProgress(run, `the ${what} is loaded`, look, async () => {
       await loadLargeObjects(run, sessions, plan, snapshot);
       await loadStages(run, sessions, survey, plan);
       notes.push(...(await handOver(run, sessions, survey, plan)));
@@ -136,7 +136,6 @@ function differences({ owner }: Import, survey: Survey): string[] {
       'the slots of these publications stay on the old server, so their consumers must start again',
     ],
     [survey.subscriptions.map(shownName), 'these subscriptions were not copied, so create those that you need again'],
-    [survey.contents.unlogged, 'these tables are unlogged, so a failover empties them, and no backup has their rows'],
   ];
   return notes.filter(([names]) => names.length > 0).map(([names, text]) => `${text}: ${listSome(names)}`);
 }
@@ -163,7 +162,7 @@ export async function copyRest(run: Import, { copied }: { readonly copied: reado
     !isUnlogged && [name, ...ancestors].some((one) => names.has(one));
   const tables = survey.tables.filter((table) => !isCopied(table));
   const input = withoutRowsFilter(survey.tables.filter(isCopied));
-  const title = 'Dump what the subscription does not carry';
+  const title = 'what the subscription does not carry is dumped';
   const plan = await dumpOld(run, { ...survey, tables }, { title, options: ['--data-only', '--filter=-'], input });
   const wanted = new Set(tables.map(({ object }) => object));
   const rows = plan.stages
@@ -174,7 +173,7 @@ export async function copyRest(run: Import, { copied }: { readonly copied: reado
   return withLoader(run, async (sessions) => {
     const { superuser, loader } = sessions;
     const look = async () => loadProgress(superuser, survey);
-    const errors = await withProgress(run, 'Load it', look, async () => {
+    const errors = await withProgress(run, 'that dump is loaded', look, async () => {
       // the tables have their triggers and foreign keys by now
       await runSql(
         superuser,
@@ -194,7 +193,7 @@ export async function copyRest(run: Import, { copied }: { readonly copied: reado
 }
 
 export async function analyzeCopy(run: Import): Promise<void> {
-  const notes = await run.report.step('Analyze the copy', async () =>
+  const notes = await run.report.step('the copy is analyzed', async () =>
     withLoader(run, async (sessions) => {
       await runSql(sessions.superuser, lendMaintenanceSql(run));
       return analyze(run, sessions, "relkind <> 'm'");

@@ -64,7 +64,7 @@ function refreshSql(views: readonly string[]): string {
 /** @returns notes @throws UserError: an application cannot read a view that was not refreshed */
 export async function refresh(run: Import, sessions: Sessions, views: readonly string[]): Promise<string[]> {
   if (views.length === 0) return [];
-  return run.report.step('Refresh the materialized views', async () => {
+  return run.report.step('the materialized views are refreshed', async () => {
     await runSql({ ...sessions.loader, hasOwnFormats: true }, refreshSql(views)).catch((error: unknown) => {
       if (!isRefusal(error)) throw error;
       throw new UserError(

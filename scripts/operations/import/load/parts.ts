@@ -75,7 +75,7 @@ export function grantNotes(errors: readonly string[], superusers: readonly strin
  */
 export async function complete(run: Import, sessions: Sessions, survey: Survey, condition: string): Promise<string[]> {
   await runSql(sessions.superuser, lendMaintenanceSql(run));
-  const ofTables = await run.report.step('Analyze the copy', async () => analyze(run, sessions, condition));
+  const ofTables = await run.report.step('the copy is analyzed', async () => analyze(run, sessions, condition));
   const settings = copySettings(survey.settings, run.staging, sessions.roles);
   const refused = await tryEach(sessions.superuser, settings.sql);
   return [
