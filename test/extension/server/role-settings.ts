@@ -98,6 +98,16 @@ export function roleSettings(group: () => ServerGroup): void {
     },
   );
 
+  it.each([
+    'CREATE ROLE pgraft_mine',
+    'CREATE USER "pgraft_Mine"',
+    'CREATE ROLE mine; ALTER ROLE mine RENAME TO pgraft_mine',
+  ])('%s is refused for a role with CREATEROLE: the name belongs to the cluster', async (statement) => {
+    const asCreator = `CREATE ROLE creator CREATEROLE; SET LOCAL ROLE creator; ${statement}`;
+    const refused = { code: '42939', detail: expect.stringContaining('belong to the cluster') as string };
+    await expect(now.primary.query(asCreator)).rejects.toMatchObject(refused);
+  });
+
   it('CREATE TABLESPACE is refused where its directory would be missing on the others', async () => {
     const { primary } = now;
     await expect(primary.query("CREATE TABLESPACE fast LOCATION '/var/lib/postgresql'")).rejects.toMatchObject({

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "miscadmin.h"
 #include "tcop/utility.h"
 #include "utils/guc.h"
 
@@ -97,6 +98,19 @@ refuse_loss(const char *name)
 				errmsg("\"postgres\" cannot be dropped or renamed: the servers of the cluster log in with it"));
 }
 
+/*
+ * A role with such a name may log in from every address.  And a deploy takes it for its own, so its creator would get
+ * the rights of the pooler or of a database's readers through the admin option.
+ */
+static void
+refuse_reserved_role(const char *name)
+{
+	if (strncmp(name, "pgraft_", strlen("pgraft_")) == 0 && !superuser())
+		ereport(ERROR, errcode(ERRCODE_RESERVED_NAME), errmsg("role name \"%s\" is reserved", name),
+				errdetail("The names that begin with \"pgraft_\" belong to the cluster."),
+				errhint("Choose another name."));
+}
+
 /* PostgreSQL has its own errors for other paths. */
 static bool
 is_directory(const char *path)
@@ -139,9 +153,15 @@ refuse_statement(Node *statement)
 		refuse_location(castNode(CreateTableSpaceStmt, statement));
 	else if (IsA(statement, DropdbStmt))
 		refuse_loss(castNode(DropdbStmt, statement)->dbname);
-	else if (IsA(statement, RenameStmt) && (castNode(RenameStmt, statement)->renameType == OBJECT_DATABASE ||
-											castNode(RenameStmt, statement)->renameType == OBJECT_ROLE))
+	else if (IsA(statement, CreateRoleStmt))
+		refuse_reserved_role(castNode(CreateRoleStmt, statement)->role);
+	else if (IsA(statement, RenameStmt) && castNode(RenameStmt, statement)->renameType == OBJECT_DATABASE)
 		refuse_loss(castNode(RenameStmt, statement)->subname);
+	else if (IsA(statement, RenameStmt) && castNode(RenameStmt, statement)->renameType == OBJECT_ROLE)
+	{
+		refuse_loss(castNode(RenameStmt, statement)->subname);
+		refuse_reserved_role(castNode(RenameStmt, statement)->newname);
+	}
 }
 
 static void

@@ -7,7 +7,8 @@
 
 /*
  * From _PG_init(): refuse a value for a setting of owned_settings in ALTER SYSTEM, ALTER DATABASE and ALTER ROLE, and a
- * location in CREATE TABLESPACE.  A cluster with TLS also owns the settings of its certificate.
+ * location in CREATE TABLESPACE.  A cluster with TLS also owns the settings of its certificate.  Only a superuser
+ * may give a role a name that begins with pgraft_.
  */
 extern void pgraft_refuse_statements(void);
 
