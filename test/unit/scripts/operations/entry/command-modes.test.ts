@@ -113,6 +113,7 @@ const typed: Partial<Record<Command, readonly string[]>> = {
   reinit: ['replica1'],
   recover: ['replica1'],
   'rotate-password': ['app'],
+  import: ['postgresql://postgres@127.0.0.1:1/shop'],
   dump: ['--database', 'app', '--file', 'app.sql'],
   'backup --new-s3-keys': ['--new-s3-keys'],
   'promote --unfence': ['--unfence'],
