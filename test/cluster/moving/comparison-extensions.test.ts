@@ -7,7 +7,12 @@ import { PlainServer } from './plain-server.js';
 let server: PlainServer;
 
 beforeAll(async () => {
-  const settings = ['shared_preload_libraries=timescaledb,pg_cron', 'cron.database_name=shop'];
+  // a scheduler's session would keep the copy from being a template
+  const settings = [
+    'shared_preload_libraries=timescaledb,pg_cron',
+    'cron.database_name=shop',
+    'timescaledb.max_background_workers=0',
+  ];
   server = await PlainServer.start({ image: ensureImageWithPackages(), settings });
   await server.sql('postgres', 'create role shop; create database shop owner shop; create database copy owner shop');
   await server.sql('shop', extendedDatabase);

@@ -111,6 +111,25 @@ describe.each([15, 17])('the comparison with PostgreSQL %i', (version) => {
     await expect(compare(...sessions)).rejects.toThrow('public."tëxts": both sides have 1, but');
   });
 
+  it('accepts keys that another encoding orders otherwise, but not other values', async () => {
+    const options = (encoding: string) => `template template0 locale 'C' encoding ${encoding}`;
+    const { name, sessions } = await onBoth(
+      `create extension hstore;
+       create table keys (value jsonb, part hstore, lexeme tsvector);
+       insert into keys values ('{"é": [1, 2, 3, {}], "ab": null}', 'é=>1, ab=>NULL', '€:1 é:2'), (null, null, null)`,
+      [options('win1252'), options('utf8')],
+    );
+    expect(await compare(...sessions)).toEqual({ tables: 1, rows: 2, sequences: 0 });
+
+    const changes = [`value = '{"é": [1, 3, 2, {}], "ab": null}'`, `part = 'é=>NULL, ab=>1'`, `lexeme = '€:2 é:1'`];
+    const rows = await fresh.sql(name, `select format('%L::keys', keys) from keys where value is not null`);
+    for (const change of changes) {
+      const again = `delete from keys where value is not null; insert into keys select (${rows}).*`;
+      await fresh.sql(name, `${again}; update keys set ${change} where value is not null`);
+      await expect(compare(...sessions), change).rejects.toThrow('public.keys: both sides have 2, but');
+    }
+  });
+
   it('reads the old database of a trial as it was, and lets its sequences move on', async () => {
     const { name, sessions } = await onBoth(`
       create table orders (id serial); insert into orders default values; create sequence countdown increment -1;

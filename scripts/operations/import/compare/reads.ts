@@ -37,6 +37,30 @@ function rowTextSql(columns: readonly string[]): string {
   return parts.slice(columns.length === 0 ? 0 : 1).join(' || ');
 }
 
+/** Each value of a jsonb document, after the keys and positions that lead to it. */
+const jsonPartsSql = (column: string) => `
+  with recursive parts (path, value) as (
+    select '', ${column}
+    union all
+    select path || step, part from parts, lateral (
+      select quote_literal(key), part from jsonb_each(case jsonb_typeof(value) when 'object' then value end) members (key, part)
+      union all
+      select '[' || place || ']', part
+        from jsonb_array_elements(case jsonb_typeof(value) when 'array' then value end) with ordinality items (part, place)) steps (step, part))
+  select path || '=' || case when jsonb_typeof(value) in ('object', 'array') then jsonb_typeof(value) else value::text end from parts`;
+
+const hstorePair = literal(String.raw`"(?:\\.|[^"\\])*"=>(?:NULL|"(?:\\.|[^"\\])*")`);
+
+/** These types order their keys by bytes, so a conversion to another encoding changes their text. Their parts stay the same. */
+function convertedSql(column: string, type: string, encoding: string): string {
+  const sumOf = (parts: string) =>
+    `(select format('%s %s', ${column} is null, sum(${hashSql(`convert_to(part, ${literal(encoding)})`)})) from (${parts}) found (part))`;
+  if (type === 'jsonb') return sumOf(jsonPartsSql(column));
+  if (type === 'tsvector') return sumOf(`select format('%L %s %s', lexeme, positions, weights) from unnest(${column})`);
+  if (type.endsWith('.hstore')) return sumOf(`select (regexp_matches(concat(${column}), ${hstorePair}, 'g'))[1]`);
+  return column;
+}
+
 function tableReads(table: Relation, columns: readonly string[], encoding: string, batchCost: number): Read[] {
   const { name, root, runner, schema, bytes, blocks, dumped } = table;
   const sums = sumsSql(hashSql(`convert_to(${rowTextSql(columns)}, ${literal(encoding)})`));
@@ -89,8 +113,10 @@ export function planReads(side: Inventory, old: Inventory, encoding: string, job
   const batchCost = Math.min(Math.max(total / (4 * jobs), batchCosts.least), batchCosts.most);
   const reads = relations.flatMap((relation) => {
     if (relation.kind === 'sequence') return sequenceRead(relation);
-    const columns = Object.keys(compared.get(relation.name)?.columns ?? {}).sort();
-    return tableReads(relation, columns, encoding, batchCost);
+    const types = compared.get(relation.name)?.columns ?? {};
+    const valueOf = (column: string) =>
+      old.encoding === encoding ? column : convertedSql(`${relation.name}.${column}`, String(types[column]), encoding);
+    return tableReads(relation, Object.keys(types).sort().map(valueOf), encoding, batchCost);
   });
   return inBatches([...reads, ...largeObjectReads(side.largeObjectBytes, batchCost)], batchCost);
 }
