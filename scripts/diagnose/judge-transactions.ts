@@ -36,9 +36,10 @@ function holdsVacuum(server: ServerReading, { heldBack }: Session): boolean {
 /** The oldest first. What any busy cluster has at any moment is left out. */
 export function vacuumHolders(servers: readonly ServerReading[]): VacuumHolder[] {
   const holders = servers.flatMap((server) => {
-    const sessions = server.sessions.filter(
-      (session) => holdsVacuum(server, session) && (session.seconds ?? 0) >= limits.wait,
-    );
+    // every later snapshot includes the oldest transaction, and so has the same number
+    const sessions = server.sessions
+      .filter((session) => holdsVacuum(server, session) && (session.seconds ?? 0) >= limits.wait)
+      .sort((a, b) => (b.seconds ?? 0) - (a.seconds ?? 0));
     const slots = server.slots.filter(
       (slot) => slot.idleSeconds !== null || heldBy(slot) >= (memberOf(slot) === undefined ? 1 : limits.activeSlot),
     );
