@@ -112,7 +112,6 @@ it('names the idle transaction behind a queue of locks and a full pool', async (
   });
   expect(pool).toMatchObject({ command: lock?.command, problem: expect.stringContaining('17 clients') as string });
   const { stdout } = await project.npm('diagnose');
-  console.info(stdout);
   expect(stdout).toContain(`\n     ${lock?.command ?? ''}\n`);
   expect(stdout.split('\n').length).toBeLessThan(45);
   expect((await diagnose('--database', 'postgres')).findings).toEqual([]);
@@ -171,7 +170,6 @@ it('names all that holds vacuum back, the dead rows, a key near its end and an i
     ...(['key', 'prepared-transaction', 'idle-transaction', 'idle-transaction', 'long-transaction'] as const),
     ...(['slot', 'dead-rows', 'invalid-index'] as const),
   );
-  console.info((await project.npm('diagnose')).stdout);
   const culprits = [
     'events.id',
     '"half done"',
@@ -200,13 +198,15 @@ it('names all that holds vacuum back, the dead rows, a key near its end and an i
 });
 
 it('works when max_connections is full', async () => {
-  let refusal: unknown;
-  while (refusal === undefined) await session().catch((error: unknown) => (refusal = error));
-  expect(refusal).toMatchObject({ code: '53300' });
-  const {
-    findings: [full],
-    unchecked,
-  } = await diagnose();
+  // a health check may have one of the connections for a moment, and leave it free afterwards
+  const fill = async () => {
+    let refusal: unknown;
+    while (refusal === undefined) await session().catch((error: unknown) => (refusal = error));
+    expect(refusal).toMatchObject({ code: '53300' });
+    return diagnose();
+  };
+  const diagnosis = await eventually('a finding', fill, ({ outcome }) => outcome !== 'clear', wide);
+  const [full, unchecked] = [diagnosis.findings[0], diagnosis.unchecked];
   expect([full?.kind, full?.cause, unchecked]).toEqual(['connections', expect.stringContaining('app in app'), []]);
   await paste(full);
   await findings();
