@@ -85,7 +85,9 @@ export function wasAskedToLogIn(error: string, role: string): boolean {
 /** One sentence for each way in which logins have failed. */
 export function loginProblems(run: Pick<Import, 'id' | 'address'>, failed: readonly Attempt[]): string[] {
   const refused = failed.filter(({ error = '' }) => error.includes('pg_hba.conf') || error.includes(readerName(run)));
-  const unreached = failed.filter((attempt) => !refused.includes(attempt));
+  const others = failed.filter((attempt) => !refused.includes(attempt));
+  const answered = others.filter(({ error = '' }) => error.includes('FATAL:'));
+  const unreached = others.filter((attempt) => !answered.includes(attempt));
   const old = serverText(run.address);
   const sentence = (attempts: readonly Attempt[], text: (servers: string, cause: string) => string) =>
     attempts
@@ -98,6 +100,11 @@ export function loginProblems(run: Pick<Import, 'id' | 'address'>, failed: reado
       (servers, cause) =>
         `${old} does not admit the import's temporary login from ${servers} (${cause}); for each server's address, put the line ` +
         `host ${database} ${readerName(run)} <address>/32 scram-sha-256 at the top of the old server's pg_hba.conf, and reload that server`,
+    ),
+    ...sentence(
+      answered,
+      (servers, cause) =>
+        `${old} refuses a subscription's connection from ${servers} (${cause}); remove that cause, or ${moveByDump}`,
     ),
     ...sentence(
       unreached,

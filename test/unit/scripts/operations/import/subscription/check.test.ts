@@ -80,9 +80,11 @@ describe('the way to the old server', () => {
         { server: 'a', error: noEntry },
         { server: 'b', error: `${failed} timeout expired` },
         { server: 'c', error: noEntry },
+        { server: 'd', error: `${failed} FATAL:  the database system is shutting down` },
       ]),
     ).toEqual([
       expect.stringMatching(`from a, c .* host "shop" ${role} <address>/32 scram-sha-256`),
+      expect.stringMatching(/refuses a subscription's connection from d .*shutting down/),
       expect.stringMatching(/cannot be reached from b .*timeout expired/),
     ]);
   });
