@@ -3,7 +3,7 @@
  * The comparison cannot, because a subscription can miss changes without any error.
  */
 import prettyMs from 'pretty-ms';
-import { readRows } from '../../../access/programs.js';
+import { readRows, type Session } from '../../../access/programs.js';
 import { messageOf, UserError } from '../../../lib/errors.js';
 import { terminalLine } from '../../../lib/terminal-text.js';
 import { someOf } from '../../../preflight/findings.js';
@@ -28,18 +28,24 @@ export async function cutOver(
   run: Import,
   beginOutage: () => Promise<void>,
 ): Promise<{ notes: readonly string[]; totals: Compared }> {
+  let staging = await run.primary(run.staging);
+  const follow = async (progress: (line: string) => void, isOutage = false) => {
+    staging = await catchUp(run, { progress, isOutage, staging });
+  };
   const copied = await run.report.step('the copy catches up with the old database', async (progress) => {
-    const tables = await expectReady(run);
-    await reduceLag(async () => catchUp(run, { progress }), run.live.clock);
+    const tables = await expectReady(run, staging);
+    await reduceLag(async () => follow(progress), run.live.clock);
+    // the wait may have taken hours
+    await expectSameSchema(run);
     return tables;
   });
   await beginOutage();
-  // a migration may have run until now. This check takes no time of its own beside the other steps
+  await run.report.step('the last changes are applied', async (progress) => follow(progress, true));
+  // a migration may have run until the lock-out. This check runs beside the other steps
   const hasSameSchema = expectSameSchema(run);
   hasSameSchema.catch(() => undefined);
-  await run.report.step('the last changes are applied', async (progress) => catchUp(run, { progress, isOutage: true }));
   try {
-    await freeze(run, await run.primary(run.staging));
+    await freeze(run, staging);
     const { notes } = await copyRest(run, { copied });
     const totals = await compareCopy(run);
     await hasSameSchema;
@@ -49,14 +55,13 @@ export async function cutOver(
     const isCopying = await followAgain(run, differing);
     if (!isCopying || !(error instanceof CopyDiffersError)) throw error;
     throw new UserError(
-      `${error.message}\nThe subscription copies those tables again. Run the import with --cut-over again, which first waits for them.`,
+      `${error.message}\nThe subscription copies those tables again, and the next --cut-over waits for them before its outage.`,
     );
   }
 }
 
 /** @returns the subscribed tables */
-async function expectReady(run: Import): Promise<string[]> {
-  const staging = await run.primary(run.staging);
+async function expectReady(run: Import, staging: Session): Promise<string[]> {
   const [subscription, slots] = await Promise.all([readSubscription(run, staging), readSlots(run)]);
   expectIntact(subscription, slots);
   await expectSameSchema(run);

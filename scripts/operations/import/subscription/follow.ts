@@ -26,22 +26,28 @@ const troublePatience = 120_000;
 
 export interface Following {
   readonly progress: (line: string) => void;
-  /** Clients are locked out. The wait then gives up sooner, and copies no table. @default false */
+  /** Clients are locked out. The wait then gives up sooner, and does not copy a table again that fails. @default false */
   readonly isOutage?: boolean;
+  /** The staging database on the server that was the primary last. @default - the primary is looked for */
+  readonly staging?: Session;
 }
 
-/** Returns when all tables are copied, and a majority has all that the old database had committed at the call. */
-export async function catchUp(run: Import, { progress, isOutage = false }: Following): Promise<void> {
+/**
+ * Returns when all tables are copied, and a majority has all that the old database had committed at the call.
+ *
+ * @returns the staging database on the primary
+ */
+export async function catchUp(run: Import, { progress, isOutage = false, staging }: Following): Promise<Session> {
   const mark = `set synchronous_commit = local; select pg_logical_emit_message(true, '${subscriptionName(run)}', '')`;
   const position = positionOf((await runSql(run.workspace.old, mark)).trim());
-  const follower = new Follower(run, position, isOutage);
+  const follower = new Follower(run, position, isOutage, staging);
   const probe = async () =>
     follower.probe().catch((error: unknown) => {
       if (error instanceof UserError) throw error;
       const cause = terminalLine(messageOf(error));
       return notYet(cause, { hindrances: [{ key: 'no answer', cause, patience: troublePatience }] });
     });
-  await waitUntil('the subscription', probe, {
+  return waitUntil('the subscription', probe, {
     deadline: isOutage ? 120_000 : 600_000,
     every: isOutage ? 20 : 200,
     longestPause: 2_000,
@@ -52,7 +58,6 @@ export async function catchUp(run: Import, { progress, isOutage = false }: Follo
 }
 
 class Follower {
-  private staging: Session | undefined;
   /** By the primary's clock. Earlier failures are over, or were repaired. */
   private since: number | undefined;
   private last: Subscription | undefined;
@@ -66,15 +71,16 @@ class Follower {
     private readonly run: Import,
     private readonly position: number,
     private readonly isOutage: boolean,
+    private staging: Session | undefined,
   ) {}
 
-  async probe(): Promise<ProbeResult<true>> {
+  async probe(): Promise<ProbeResult<Session>> {
     const { run } = this;
     const [staging, read, slots] = await this.tolerating(async () => this.read());
     const subscription = expectIntact(read, slots);
     const { isEnabled, ready, tables, errors, received, waitsForRoom } = subscription;
     if (!isEnabled) await this.tolerating(async () => resume(run, staging));
-    else if (ready === tables && positionOf(slots.confirmed ?? '0/0') >= this.position) return found(true);
+    else if (ready === tables && positionOf(slots.confirmed ?? '0/0') >= this.position) return found(staging);
 
     const isFailing = (received === null && !waitsForRoom) || errors > (this.last?.errors ?? errors);
     const standsStill = this.last !== undefined && movement(this.last) === movement(subscription);
