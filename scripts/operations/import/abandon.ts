@@ -48,7 +48,8 @@ async function abandon(run: Import, tools: CommandTools): Promise<boolean> {
   if (isForeign) await abandonForeign(run, record, tools);
   if (stagings.some(({ id }) => id !== run.id))
     await tools.confirm(`The unfinished copy for ${shownName(run.database)} is not from this old database. Remove it?`);
-  if ((before ?? (await takeBack({ ...run, way: 'subscription' }))) !== undefined)
+  const hasSubscription = record?.way === 'subscription' || stagings.some(({ isSubscribed }) => isSubscribed);
+  if ((before ?? (await takeBack({ ...run, way: hasSubscription ? 'subscription' : 'dump' }))) !== undefined)
     throw new UserError(
       `the import cannot be abandoned, because its copy is database ${shownName(run.database)} already, so the old database stays closed; run this without --abandon to finish the last steps`,
     );

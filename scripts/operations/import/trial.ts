@@ -1,5 +1,5 @@
 /** A dump that changes nothing on the old server. Its copy gets another name. */
-import { shownName } from '../../../cluster/catalog.js';
+import { connectGroup, shownName } from '../../../cluster/catalog.js';
 import { nameMistake } from '../../../cluster/settings/catalog.js';
 import { readRows, runSql } from '../../access/programs.js';
 import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../access/sql.js';
@@ -60,14 +60,17 @@ export async function tryImport(request: ImportRequest, tools: CommandTools): Pr
 }
 
 async function dropFormerTrial(run: Import, name: string, { confirm }: CommandTools): Promise<void> {
-  const [former] = await readRows<{ comment: string | null }>(
+  // a deploy gives that group a right on each declared database, and a copy that has been declared may be in use
+  const [former] = await readRows<{ isTrial: boolean | null }>(
     await run.primary(),
-    `select shobj_description(oid, 'pg_database') as comment from pg_database where datname = ${literal(name)}`,
+    `select shobj_description(oid, 'pg_database') = ${literal(trialMark)}
+            and not exists (select from aclexplode(datacl) where pg_get_userbyid(grantee) = ${literal(connectGroup)}) as "isTrial"
+       from pg_database where datname = ${literal(name)}`,
   );
   if (former === undefined) return;
-  if (former.comment !== trialMark)
+  if (former.isTrial !== true)
     throw new UserError(
-      `the cluster has a database ${shownName(name)} that is no copy of a trial, and an import overwrites nothing; rename that database`,
+      `the cluster has a database ${shownName(name)} that is declared or is no copy of a trial, and an import overwrites nothing; rename that database`,
     );
   await confirm(`Drop ${shownName(name)}, the copy of an earlier trial?`);
   await runSql(await run.primary(), `drop database ${quoted(name)} with (force)`);

@@ -141,7 +141,9 @@ async function openOld(inside: Session, { address, password }: OldLogin): Promis
 }
 
 function loginProblem(address: OldAddress, { machine, name }: Engine, problem: string): string {
-  const cause = problem.replace(/^.*?psql: error: /s, '');
+  // libpq tries with and without TLS, and names a file that the user has never seen
+  const attempts = problem.replace(/^.*?psql: error: /s, '').split('; ');
+  const cause = [...new Set(attempts.filter((line) => !line.startsWith('password retrieved from')))].join('; ');
   const from = machine === undefined ? "Docker's machine" : name;
   const fix = /password/.test(cause)
     ? 'type its password when you are asked, or put it into the variable PGPASSWORD'

@@ -41,7 +41,7 @@ export class CopyDiffersError extends UserError {
  * @throws CopyDiffersError; UserError if a side cannot be read; InterruptedError
  */
 export async function compareCopy(run: Comparison, { snapshot }: { snapshot?: string } = {}): Promise<Compared> {
-  return run.report.step('comparing the copy with the old database', async (progress) => {
+  return run.report.step('the copy equals the old database', async (progress) => {
     const [oldSession, copySession] = [run.workspace.old, await run.primary(run.staging)];
     const [old, copy] = await Promise.all([readInventory(oldSession, snapshot), readInventory(copySession)]);
     const ofDefinitions = differingDefinitions(old, copy);
