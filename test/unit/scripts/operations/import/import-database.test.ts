@@ -81,7 +81,9 @@ vi.mock('../../../../../scripts/operations/import/finish.js', () => ({
   finishImport: step('finish', () => Object.assign(world, { way: undefined, hasMark: false })),
 }));
 vi.mock('../../../../../scripts/operations/import/writers.js', () => ({ expectNoWriters: step('writers') }));
-vi.mock('../../../../../scripts/operations/import/checks/check-import.js', () => ({ checkImport: step('check') }));
+vi.mock('../../../../../scripts/operations/import/checks/check-import.js', () => ({
+  checkImport: step('check', () => ({ notes: [], keyless: [] })),
+}));
 vi.mock('../../../../../scripts/operations/import/checks/empty.js', () => ({ expectEmpty: step('empty') }));
 vi.mock('../../../../../scripts/operations/import/compare/compare-copy.js', () => ({ compareCopy: step('compare') }));
 vi.mock('../../../../../scripts/operations/import/load/copy.js', () => ({ copyDatabase: step('copy') }));
