@@ -9,8 +9,8 @@ import { eventually } from '../../support/eventually.js';
 import { watchfulCode } from '../../support/extended-database.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { expectWhole } from '../../support/lived-in/check.js';
-import { fillLivedIn, propertiesSql } from '../../support/lived-in/contents.js';
-import { pinned, roles, wholeProps, type RunSql } from '../../support/lived-in/declaration.js';
+import { fillLivedIn } from '../../support/lived-in/contents.js';
+import { roles, wholeProps } from '../../support/lived-in/declaration.js';
 import { blockIn, withProgram } from '../../support/page-blocks.js';
 import { docker, run } from '../../support/shell.js';
 import { TwoSites, type SiteName } from '../sites/two-sites.js';
@@ -21,7 +21,6 @@ vi.setConfig({ testTimeout: deadline, hookTimeout: 2 * deadline });
 
 const [moving, backups] = ['guide/move-in.md', 'guide/backups.md'];
 const expected = { part: 'whole', wasLoaded: true, ownsExtension: false } as const;
-const pin = ['Functions that name no schema', 'Give them a path'];
 
 /** It fails a load in a session of the superuser. ANALYZE would run the index's code there too, but as its owner. */
 const watched = `${watchfulCode}; drop event trigger on_ddl; drop index guarded_expr_idx`;
@@ -39,25 +38,18 @@ const startPlain = async () => PlainServer.start(`${sites.app.prefix}-plain`, `$
 /** Types the blocks under these headings in one shell, with the commands of an app. @param names what the reader fills in */
 async function type(page: string, headings: readonly string[], names: Record<string, string> = {}): Promise<string> {
   const { env, directory } = sites.app;
-  const script = Object.entries(names)
-    .reduce(
-      (text, [name, value]) => text.replaceAll(name, value),
-      withProgram(headings.map((heading) => blockIn(page, heading, 'sh')).join('\n'), directory),
-    )
-    .replace('search_path = public;', 'search_path = public, util;');
+  const script = Object.entries(names).reduce(
+    (text, [name, value]) => text.replaceAll(name, value),
+    withProgram(headings.map((heading) => blockIn(page, heading, 'sh')).join('\n'), directory),
+  );
   const own = { PATH: [tools, env['PATH']].join(delimiter), PGRAFT_PREFIX: sites.prefix(serving) };
   const { status, output } = await run('bash', ['-e', '-c', script], {
     cwd: directory,
-    env: { ...env, ...own },
+    env: { ...env, ...own, PGPASSWORD: 'secret' },
     deadline,
   });
   expect(status, output).toBe(0);
   return output;
-}
-
-async function launchJobs(sql: RunSql, value: 'on' | 'off'): Promise<void> {
-  await sql(`alter system set cron.launch_active_jobs = ${value}`);
-  await sql('select pg_reload_conf()');
 }
 
 beforeAll(async () => {
@@ -76,20 +68,18 @@ it('moves in, after a trial', async () => {
   await old.sql('create database shop owner shop', 'postgres');
   await fillLivedIn(async (script) => old.sql(script), 'whole');
   await old.sql(watched);
-  const names = { 'old.example.com': old.address };
-  const lacking = await type(moving, ['Prepare', ...pin, 'Try it', 'Start again'], names);
-  for (const part of ['search_path=public, util', 'clerk=c/shop', 'citext|1.4']) expect(lacking).toContain(part);
-  await type(moving, ['Prepare', 'By dump', 'Take the path away'], names);
+  const names = { 'old.example.com/shop': `${old.address}/shop --yes` };
+  const sql = inShop(await primary());
+  await type(moving, ['Try it'], names);
+  await sql('drop database shop_trial with (force)');
+  await old.sql('alter system set cron.launch_active_jobs = off');
+  await old.sql('select pg_reload_conf()');
+  expect(await type(moving, ['Move by a dump'], names)).toMatch(/have got a search_path of their own.*util\.fold/);
   await old.remove();
-  await inShop(await primary())(propertiesSql);
-  await sites.must('east', 'start');
+  // the following steps must cope with functions that name no schema
+  await sql(['slug', 'fold', 'is_code'].map((name) => `alter function util.${name} reset search_path;`).join(''));
   await expectServed();
-  expect((await run('docker', ['logs', await primary()])).output).toContain('watch ran as shop');
-});
-
-it('is not dropped by the step that follows a trial', async () => {
-  await expect(type(moving, ['Prepare', 'Start again'])).rejects.toThrow('ERROR:  database shop has rows');
-  await expectServed();
+  expect((await run('docker', ['logs', await primary()])).output).toContain('watch ran as pgraft_import');
 });
 
 it('has its job named by the review of a lock of its owner', async () => {
@@ -158,22 +148,10 @@ it('moves to a second site', async () => {
 
 it('moves out, and its roles keep their passwords', async () => {
   const plain = await startPlain();
-  const names = { 'new.example.com': plain.address, 'pgraft-primary': await primary() };
   const web = new URL(await sites.url(serving, '--role', 'web', '--driver', 'node-postgres'));
-  await type(moving, ['Prepare', 'Move out', 'Create the roles', 'Create the database'], names);
-  await type(moving, ['Prepare', 'Move out', 'Start again'], names);
-  expect(await plain.sql("select count(*) from pg_database where datname = 'shop'", 'postgres')).toBe('0');
-  await expectServed();
-  // as after an attempt that has failed during the outage
-  const sql = inShop(await primary());
-  await sql('alter database shop connection limit 0');
-  await type(moving, ['Prepare', 'Move out', ...pin, 'Create the database'], names);
+  const output = await type(moving, ['Move out'], { 'new.example.com': plain.address });
   const inPlain = async (script: string) => plain.sql(script);
-  await Promise.all([launchJobs(sql, 'off'), launchJobs(inPlain, 'off')]);
-  await plain.sql(`create extension ${pinned.name} version '${pinned.version}'`);
-  await type(moving, ['Prepare', 'Move out', 'Copy the database', 'Take the path away'], names);
-  expect(await inPlain('select count(*) from ticks')).toBe(await sql('select count(*) from ticks'));
-  await launchJobs(inPlain, 'on');
+  await inPlain(/To start them, run: (.*)/.exec(output)?.[1] ?? output);
   await expectWhole(inPlain, expected);
   const login = `postgresql://web:${web.password}@${plain.address}/shop`;
   expect(await outcomeOf(login, 'select note from notes')).toBe('of web');

@@ -71,6 +71,8 @@ export function kills(site: Site): void {
       await killed(move, atLockOut, '--cut-over');
       await killed(move, afterCommit, '--cut-over');
       await move.failingImport('--abandon');
+      await move.expectLockedOut();
+      await move.import('--cut-over');
       await move.expectMoved();
     });
   });

@@ -5,7 +5,7 @@ import { pinned, type Part, type RunSql } from './declaration.js';
 export const accounts: Readonly<Record<Part, number>> = { basic: 200, whole: 20_000 };
 
 /** What belongs to the database and not into it, so that no dump has it. */
-export const propertiesSql = `
+const propertiesSql = `
   alter database shop set search_path = public, util;
   grant connect on database shop to clerk`;
 
