@@ -161,7 +161,7 @@ async function byDump(sides: Sides): Promise<Figures> {
     if (line === undefined) throw new Error(`the import has printed no step that matches ${String(step)}`);
     return line.at;
   };
-  return { ...figures, copy: endOf(/✓ .*load(ing)? the database/i) - endOf(/✓ .*locked out/) };
+  return { ...figures, copy: endOf(/✓ the database is loaded/) - endOf(/✓ .*locked out/) };
 }
 
 async function cutOver(sides: Sides): Promise<Figures> {
