@@ -75,6 +75,7 @@ async function advance(form: Form, given: Import, attempt: Attempt): Promise<Com
 
 async function finish(run: Import, commit: Commit, attempt: Attempt): Promise<Moved> {
   attempt.stake = 'all-unless-committed';
+  attempt.commit = commit;
   await finishImport(run, commit, () => {
     attempt.servingAt ??= run.live.clock.now();
   });
@@ -86,7 +87,7 @@ async function finish(run: Import, commit: Commit, attempt: Attempt): Promise<Mo
 /** It works in a new workspace, because the end of the former one has stopped all programs of the failed step. */
 async function recover(cause: unknown, failed: Import, attempt: Attempt, tools: CommandTools): Promise<Moved> {
   const { stake } = attempt;
-  const known = { isOpen: false, isCommitted: false };
+  const known = { isOpen: false };
   const outcome = await withNewWorkspace(failed, { ...tools, end: tools.insist }, async (run) => {
     await claimImport(run);
     if (stake !== 'all-unless-committed') {
@@ -96,14 +97,13 @@ async function recover(cause: unknown, failed: Import, attempt: Attempt, tools: 
     }
     if (stake === 'lock-out') return `The old database is open. ${subscriptionStays('--cut-over')}`;
     if (stake === 'all-but-subscription' && (await isSubscribed(run))) return subscriptionStays('--subscribe');
-    const commit = await takeBack(run);
+    const commit = attempt.commit ?? (await takeBack(run));
     if (commit === undefined) return 'Nothing was moved. The old database is open, and both sides are as they were.';
-    known.isCommitted = true;
     run.report.note(`${messageOf(cause)}; the copy is in its place already, so the import is finished now`);
     return finish(run, commit, attempt);
   }).catch((error: unknown) => {
     if (error instanceof FinishedError) throw error;
-    return unsettledText(failed, known, messageOf(error));
+    return unsettledText(failed, { ...known, isCommitted: attempt.commit !== undefined }, messageOf(error));
   });
   if (typeof outcome !== 'string') return outcome;
   if (cause instanceof InterruptedError) throw new InterruptedError(cause.signal, `interrupted. ${outcome}`);

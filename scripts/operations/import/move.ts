@@ -19,7 +19,7 @@ import { cutOver } from './subscription/cut-over.js';
 import { endSubscription } from './subscription/end.js';
 import { prepareSubscription } from './subscription/prepare.js';
 import { subscribe } from './subscription/subscribe.js';
-import { inheritanceSql, pinPrimary, readDeclared, swap } from './swap.js';
+import { inheritanceSql, pinPrimary, readDeclared, swap, type Commit } from './swap.js';
 import type { Import } from './types.js';
 import { expectNoWriters } from './writers.js';
 
@@ -41,6 +41,8 @@ export interface Attempt {
   /** When this run has begun the outage, and when the new database could end it, by the clock of `live`. */
   lockedAt?: number;
   servingAt?: number;
+  /** Once it is known. The last step drops its mark, so the cluster cannot be asked again. */
+  commit?: Commit;
   readonly confirm: CommandTools['confirm'];
 }
 

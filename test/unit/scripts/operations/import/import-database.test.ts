@@ -160,7 +160,7 @@ describe('a dump', () => {
     },
   );
 
-  it.each(['swap+', 'finish'])('is finished all the same after a failure at %s', async (name) => {
+  it.each(['swap+', 'finish', 'finish+'])('is finished all the same after a failure at %s', async (name) => {
     failAt(name);
     expect(await outcomeOf('dump')).toBe('success');
     expect(world).toMatchObject(moved);
@@ -191,6 +191,13 @@ describe('a dump', () => {
     failAt('copy');
     expect(await outcomeOf('dump')).toBe('success');
     expect(world).toMatchObject(moved);
+  });
+
+  it('does not advise reopening the old database if its server is lost after the swap', async () => {
+    world.faults.set('swap+', () => {
+      for (const name of ['finish', 'claim']) failAt(name, { isLasting: true });
+    });
+    expect(await outcomeOf('dump')).toContain('has been moved, and the old database stays closed');
   });
 
   it('notices the swap of a killed run that commits while the next run begins', async () => {
