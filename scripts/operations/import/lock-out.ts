@@ -4,7 +4,7 @@ import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../acce
 import { stoppableClock } from '../../lib/cancellation.js';
 import { pastedSql } from '../../lib/pasted-sql.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import { changeOld, readRecord, undoChanges, type OldRecord } from './old-changes.js';
+import { changeOld, readRecord, undoChanges } from './old-changes.js';
 import type { Import, OldChange } from './types.js';
 import { expectNoWriters } from './writers.js';
 
@@ -44,12 +44,6 @@ export function lockOutChanges(database: string, former: Openness): OldChange[] 
     { ...limit, undo: `${endReadOnlySessions}; ${limit.undo}` },
     { sql: `${alter} set ${readOnly} = on`, undo: `${alter} ${undo}` },
   ];
-}
-
-/** The copy has got the old database's settings during the lock-out. Pure. */
-export function withoutLockOutSql(staging: string, record: OldRecord | undefined): string {
-  const isOurs = record?.reopen.some((sql) => sql.includes(readOnly)) === true;
-  return isOurs ? `alter database ${staging} reset ${readOnly};` : '';
 }
 
 /** How to reopen the old database by hand. Pure. */

@@ -10,8 +10,8 @@ import { compareCopy, type Compared } from './compare/compare-copy.js';
 import { showNotes } from './finish.js';
 import { copyDatabase } from './load/copy.js';
 import { finishCopy } from './load/finish.js';
-import { lockOut, withoutLockOutSql } from './lock-out.js';
-import { changeOld, readRecord } from './old-changes.js';
+import { lockOut, readOpenness } from './lock-out.js';
+import { changeOld } from './old-changes.js';
 import type { CommandTools } from './open-import.js';
 import { createStaging } from './staging.js';
 import { checkSubscription } from './subscription/check.js';
@@ -151,10 +151,12 @@ async function commit(
       if (attempt.stake === 'lock-out') attempt.stake = 'all';
       await endSubscription(run);
     }
-    const [{ notes, swapSql }, record] = await Promise.all([finishCopy(run), readRecord(run.workspace.old)]);
+    const [{ notes, swapSql }, { limit }] = await Promise.all([finishCopy(run), readOpenness(run.workspace.old)]);
+    if (limit !== 0)
+      throw new UserError('the old database has been opened during the import, so the copy may lack its latest writes');
     const primary = await samePrimary();
     const [declared] = await Promise.all([readDeclared(run, primary), expectEmpty(primary, database)]);
-    const preparation = [withoutLockOutSql(staging, record), swapSql, inheritanceSql(staging, declared)].join(';\n');
+    const preparation = [swapSql, inheritanceSql(staging, declared)].join(';\n');
     attempt.stake = 'all-unless-committed';
     await swap(run, primary, preparation, totals);
     return { notes };

@@ -58,7 +58,6 @@ vi.mock('../../../../../scripts/operations/import/old-changes.js', () => ({
 vi.mock('../../../../../scripts/operations/import/lock-out.js', () => ({
   lockOut: step('lock-out', () => (world.isClosed = true)),
   readOpenness: step('openness', () => ({ limit: world.isClosed ? 0 : -1 })),
-  withoutLockOutSql: () => '',
   reopeningText: () => 'reopen it by hand',
 }));
 vi.mock('../../../../../scripts/operations/import/staging.js', () => ({
@@ -164,6 +163,14 @@ describe('a dump', () => {
     failAt(name);
     expect(await outcomeOf('dump')).toBe('success');
     expect(world).toMatchObject(moved);
+  });
+
+  it('is not swapped in if the old database was opened by hand in the meantime', async () => {
+    world.faults.set('compare+', () => {
+      world.isClosed = false;
+    });
+    expect(await outcomeOf('dump')).toContain('has been opened during the import');
+    expect(world).toMatchObject(untouched);
   });
 
   it('says after Ctrl-C that the old database is open', async () => {
