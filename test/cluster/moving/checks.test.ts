@@ -137,6 +137,12 @@ it('reads what the extensions of the old database need', async () => {
   const server = await PlainServer.start({ image: ensureImageWithPackages(), settings });
   onTestFinished(async () => server.remove());
   await server.sql('postgres', 'create role shop; create database shop owner shop');
+  // as a target, it would lose the jobs that pg_cron keeps there for another database
+  await server.sql('shop', 'create extension pg_cron');
+  await expectEmpty(server.session('shop'), 'shop');
+  await server.sql('shop', "select cron.schedule_in_database('tidy', '0 0 1 1 *', 'select 1', 'postgres')");
+  await expect(expectEmpty(server.session('shop'), 'shop')).rejects.toThrow('it has job 1 of pg_cron for database');
+  await server.sql('shop', 'drop extension pg_cron');
   await server.sql(
     'shop',
     `${extendedDatabase}; create extension pg_cron; create view runs as table cron.job_run_details`,

@@ -5,6 +5,7 @@ import { UserError } from '../../../lib/errors.js';
 import { terminalLine } from '../../../lib/terminal-text.js';
 import { someOf } from '../../../preflight/findings.js';
 import { isUsers } from '../../backups/database/contents.js';
+import { readCron } from '../load/cron.js';
 
 /** A deploy creates extensions, their schemas and rights, so these do not count. The rows of tables are not read. */
 const objectsSql = `
@@ -23,15 +24,16 @@ const objectsSql = `
   )
   select pg_describe_object(catalog, id, 0) as description, count(*) over () as total from objects limit 5`;
 
-/** Undefined if `database` is empty. */
+/** Undefined if `database` is empty. pg_cron may keep the jobs of other databases in it, so those count. */
 export async function whyNotEmpty(session: Session, database: string): Promise<string | undefined> {
-  const objects = await readRows<{ description: string; total: number }>({ ...session, database }, objectsSql);
-  if (objects.length === 0) return undefined;
-  const some = someOf(
-    objects.map(({ description }) => description),
-    5,
-    objects[0]?.total,
-  );
+  const [objects, cron] = await Promise.all([
+    readRows<{ description: string; total: number }>({ ...session, database }, objectsSql),
+    readCron({ ...session, database }),
+  ]);
+  const jobs = (cron?.jobs ?? []).map((job) => `job ${job.id} of pg_cron for database ${shownName(job.database)}`);
+  const total = (objects[0]?.total ?? 0) + jobs.length;
+  if (total === 0) return undefined;
+  const some = someOf([...objects.map(({ description }) => description), ...jobs], 5, total);
   return terminalLine(
     `database ${shownName(database)} of the cluster is not empty, and an import overwrites nothing: it has ${some}; declare another database and name it with --database, or drop these if you no longer need them`,
   );

@@ -25,7 +25,7 @@ async function findHome(session: Session): Promise<string | undefined> {
 }
 
 /** The jobs in the session's database, and the roles that may schedule some. @returns undefined without pg_cron */
-async function readCron(session: Session): Promise<{ jobs: CronJob[]; users: string[] } | undefined> {
+export async function readCron(session: Session): Promise<{ jobs: CronJob[]; users: string[] } | undefined> {
   const json = await runSql(
     session,
     `select exists (select from pg_extension where extname = 'pg_cron') as has_cron \\gset
