@@ -119,11 +119,11 @@ function inForce(declared: Catalog): Existing {
   });
   const own = declared.roles.map(({ name, memberOf, readOnly, readWrite = [], settings, ...given }) => {
     const { login, createDatabase, replication, connectionLimit, clientCertificate = false } = given;
-    const { inherit = true, bypassRls = false } = given;
+    const { inherit = true, createRole = false, bypassRls = false } = given;
     const reads = [...new Set([...readOnly, ...readWrite])].map(readGroup);
     const groups = [...memberOf, ...reads, ...readWrite.map(writeGroup), ...(replication ? [connectGroup] : [])];
     return role(name, {
-      ...{ login, createDatabase, replication, connectionLimit, inherit, bypassRls },
+      ...{ login, createDatabase, replication, connectionLimit, inherit, createRole, bypassRls },
       ...{ hasPassword: login, hasCertificate: login && clientCertificate },
       settings: settings.map((pair) => pair.join('=')),
       memberships: groups.map((group) => ({
