@@ -154,7 +154,6 @@ it('names all that holds vacuum back, the dead rows, a key near its end and an i
   await sql("select pg_create_logical_replication_slot('forgotten', 'pgoutput')");
   await sql("begin; insert into orders values (3); prepare transaction 'half done'");
   const idle = await begin('table orders');
-  const reader = await begin('table flushed', portOf(standby));
   const sleeper = await session();
   const long = await sleeper.ask('select pg_backend_pid()');
   void sleeper.ask('select pg_sleep(600)');
@@ -164,6 +163,8 @@ it('names all that holds vacuum back, the dead rows, a key near its end and an i
   await sql(
     "create table events (id serial); select setval('events_id_seq', 2100000000); insert into events values (0)",
   );
+  // well after the other idle transaction, because their order comes from ages that two servers report
+  const reader = await begin('table orders', portOf(standby));
   await expect(sql('create index concurrently broken on events ((1 / id))')).rejects.toThrow('division by zero');
 
   const all = await findings(
