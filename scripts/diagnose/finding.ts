@@ -1,5 +1,6 @@
 /** What a finding is, from when on something is one, and the words and commands that several kinds share. Pure. */
 import prettyMs from 'pretty-ms';
+import { commandName } from '../../base/commands.mjs';
 import { shownName } from '../../cluster/catalog.js';
 import { psqlCommand } from '../lib/pasted-sql.js';
 import type { Prepared, Session } from './read-activity.js';
@@ -125,6 +126,8 @@ export function endCommand(server: string, sessions: readonly Session[]): string
   const which = `pid in (${sessions.map(({ pid }) => pid).join(', ')}) and ${column} <= '${times.at(-1) ?? ''}'${idle}`;
   return psqlCommand(server, 'postgres', `select pg_terminate_backend(pid) from pg_stat_activity where ${which}`);
 }
+
+export const seeStatus = { remedy: 'The status says why', command: commandName('status') };
 
 export function preparedRemedy({ name, database }: Prepared): Pick<Finding, 'remedy' | 'command'> {
   return {

@@ -3,7 +3,7 @@ import { commandName } from '../../base/commands.mjs';
 import { nodeName } from '../../cluster/topology.js';
 import { psqlCommand } from '../lib/pasted-sql.js';
 import { countText, doingText, endCommand, grouped, isIdle, isOwn, limits, preparedRemedy } from './finding.js';
-import { preparedText, sessionText, timeText, type Weighed } from './finding.js';
+import { preparedText, seeStatus, sessionText, timeText, type Weighed } from './finding.js';
 import type { Prepared, Session, Slot } from './read-activity.js';
 import type { ServerReading } from './readings.js';
 
@@ -106,7 +106,7 @@ function sessionFinding(server: ServerReading, sessions: readonly [Session, ...S
     problem: `${which} on ${server.name} ${isOne ? 'has been open for' : 'have been open for up to'} ${timeText(seconds ?? 0)}${effect}`,
     cause: `${sessionText(oldest)} ${doingText(oldest)}. Its last statement: ${statement}`,
     ...(waitEvent === 'SyncRep'
-      ? { remedy: 'The status says why', command: commandName('status') }
+      ? seeStatus
       : { remedy: `${end}, which rolls the changes back`, command: endCommand(server.name, sessions) }),
   };
 }
@@ -131,9 +131,7 @@ export function slotFindings(primary: ServerReading, servers: readonly ServerRea
     const absence = idleSeconds === null ? 'lags behind' : `has not been connected for ${timeText(idleSeconds)}`;
     if (member !== undefined) {
       const end =
-        idleSeconds === null
-          ? { remedy: 'The status says why', command: commandName('status') }
-          : { remedy: 'Bring that server back', command: commandName('start') };
+        idleSeconds === null ? seeStatus : { remedy: 'Bring that server back', command: commandName('start') };
       return [{ ...about, cause: `${nodeName(member)} ${absence}`, ...end }];
     }
     const drop = `select pg_terminate_backend(active_pid, 5000), pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_name = '${name}'`;

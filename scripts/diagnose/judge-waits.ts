@@ -1,14 +1,11 @@
 /** Findings about clients that wait now: for a lock, for a pool, or for a free connection. Pure. */
-import { commandName } from '../../base/commands.mjs';
 import { shownName } from '../../cluster/catalog.js';
 import { isReplay, isSession, type Party, type Queue } from './blocking.js';
 import { countText, doingText, endCommand, grouped, isOwn, limits, preparedRemedy } from './finding.js';
-import { preparedText, sessionText, timeText, type Finding, type Weighed } from './finding.js';
+import { preparedText, seeStatus, sessionText, timeText, type Finding, type Weighed } from './finding.js';
 import type { PoolReading, ServerReading } from './readings.js';
 
 type Explanation = Pick<Finding, 'cause' | 'remedy' | 'command'>;
-
-const seeStatus = { remedy: 'The status says why', command: commandName('status') };
 
 function longestWait({ root, waiting }: Queue): number {
   return Math.max(...[root, ...waiting].map(({ waits }) => waits?.seconds ?? 0));
