@@ -4,13 +4,17 @@ import { psqlCommand } from '../lib/pasted-sql.js';
 import { sizeText } from '../status/format.js';
 import { limits, numberText, timeText, type Weighed } from './finding.js';
 import type { VacuumHolder } from './judge-transactions.js';
+import type { Table } from './read-tables.js';
 import type { DatabaseReading } from './readings.js';
 
 /** @param holder what has held vacuum back the longest in this database */
 export function deadRowFindings(server: string, reading: DatabaseReading, holder?: VacuumHolder): Weighed[] {
   const { name: database, tables } = reading;
+  // a busy queue has more dead rows than live ones before each visit of autovacuum
+  const keepsUp = ({ wasVacuumed, hasAutovacuum }: Table) => wasVacuumed && hasAutovacuum && holder === undefined;
   return tables
     .filter(({ rows, deadRows, isVacuumed }) => deadRows >= limits.deadRows && deadRows > rows && !isVacuumed)
+    .filter((table) => !keepsUp(table))
     .map(({ name, rows, deadRows, hasAutovacuum }) => {
       const held = holder === undefined ? [] : [`vacuum is held back by ${holder.who} on ${holder.server}`];
       const causes = [...(hasAutovacuum ? [] : ['autovacuum is turned off for it']), ...held];

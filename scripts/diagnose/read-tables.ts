@@ -25,6 +25,8 @@ const table = z.object({
   rows: z.number(),
   deadRows: z.number(),
   isVacuumed: z.boolean(),
+  /** Within the last five minutes. */
+  wasVacuumed: z.boolean(),
   hasAutovacuum: z.boolean(),
 });
 
@@ -42,6 +44,8 @@ const tables = `
   select ${nameOf('c')} as name, bytes, case when live = 0 and dead = 0 then greatest(reltuples, 0)::bigint else live end as rows,
          dead as "deadRows",
          c.oid in (select relid from pg_stat_progress_vacuum where datname = current_database()) is true as "isVacuumed",
+         (greatest(pg_stat_get_last_vacuum_time(c.oid), pg_stat_get_last_autovacuum_time(c.oid))
+            > now() - interval '5 minutes') is true as "wasVacuumed",
          current_setting('autovacuum')::bool and coalesce((select option_value::bool from pg_options_to_table(reloptions)
                                                             where option_name = 'autovacuum_enabled'), true) as "hasAutovacuum"
     from ((table sizes order by bytes desc limit 10) union (select * from sizes where dead > live order by dead desc limit 10)) chosen

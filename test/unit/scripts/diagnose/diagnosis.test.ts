@@ -174,6 +174,18 @@ describe('transactions and slots', () => {
   });
 });
 
+it.each([
+  ['that autovacuum keeps up with', {}, [], []],
+  ['that no vacuum has visited lately', { wasVacuumed: false }, [], ['dead-rows']],
+  ['without autovacuum', { hasAutovacuum: false }, [], ['dead-rows']],
+  ['whose vacuum is held back', {}, [session(1, idle)], ['idle-transaction', 'dead-rows']],
+])('judges the dead rows of a queue %s', (_, more, sessions, kinds) => {
+  const vacuum = { isVacuumed: false, wasVacuumed: true, hasAutovacuum: true, ...more };
+  const tables = [{ name: 'public.jobs', bytes: 2 ** 20, rows: 50, deadRows: 30_000, ...vacuum }];
+  const findings = findingsOf({ servers: [server({ sessions })], databases: [database({ tables })] });
+  expect(findings.map(({ kind }) => kind)).toEqual(kinds);
+});
+
 it('lists an unused index at once, and advises dropping it only after a week', () => {
   const after = (days: number) => {
     const index = { name: 'public.i', bytes: 2 ** 30, isPartitioned: false, seconds: days * 86_400 };
