@@ -16,7 +16,11 @@ const command = new Command('bench')
   .option('--runs <n>', 'how often to measure each', positive)
   .option('--only <cases>', 'of a benchmark with cases, such as outage: these only, with commas between', words)
   .option('--pictures <directory>', 'of patroni and timeline: where to write the picture (default: .pgraft)')
-  .option('--size <factor>', 'of loads, release, bucket and import: a factor on the data and the work (default: 1)', size)
+  .option(
+    '--size <factor>',
+    'of loads, release, bucket and import: a factor on the data and the work (default: 1)',
+    size,
+  )
   .option('--json', 'print JSON with every value, not a table')
   .parse();
 const options = command.opts<{
