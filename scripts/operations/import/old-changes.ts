@@ -1,6 +1,9 @@
 /**
  * The record of what an import has changed on the old server. It is the comment of a role there, so it is written in
  * the transaction of each change, and no dump and no publication has it.
+ *
+ * The superuser runs the record's statements. So the role is a superuser without a login: no other role can create such
+ * a role, or change its comment.
  */
 import * as z from 'zod';
 import { readRows, runSql, type Session } from '../../access/programs.js';
@@ -26,7 +29,7 @@ type List = 'undo' | 'reopen';
 
 /** Named by the old database, so that a second import of that database cannot create it. */
 const roleSql = `(select 'pgraft_import_of_' || oid from pg_database where datname = current_database())`;
-const recordSql = `(select shobj_description(oid, 'pg_authid') from pg_roles where rolname = ${roleSql})`;
+const recordSql = `(select shobj_description(oid, 'pg_authid') from pg_roles where rolname = ${roleSql} and rolsuper)`;
 
 /** A change that waits for a lock blocks the application's queries behind it. The role keeps event triggers from firing. */
 const begin = `begin; set local lock_timeout = '3s'; set local session_replication_role = replica;`;
@@ -42,7 +45,7 @@ function ownRecordSql({ id, live, database, way, asSuperuser }: Import): string 
   const first = JSON.stringify({ id, cluster: live.prefix, into: database, way, asSuperuser, undo: [], reopen: [] });
   const body = `begin
     if ${recordSql}::jsonb ->> 'id' = '${id}' then return; end if;
-    execute format('create role %I', ${roleSql});
+    execute format('create role %I superuser nologin', ${roleSql});
     execute format('comment on role %I is %L', ${roleSql}, ${literal(first)});
   end`;
   return `do ${literal(body)};`;

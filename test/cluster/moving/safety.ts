@@ -22,6 +22,17 @@ export function safety(site: Site): void {
       await move.expectMoved();
     });
 
+    site.it('has no record of an import that an ordinary role could have written', 17, 'recorded', async (move) => {
+      const role = await move.inOld("select 'pgraft_import_of_' || oid from pg_database where datname = 'recorded'");
+      const lists = { undo: ['create table public.undone ()'], reopen: [] };
+      const record = { id: '0'.repeat(16), cluster: 'other', into: 'x', way: 'dump', asSuperuser: false, ...lists };
+      await move.inOld(`create role ${role}; comment on role ${role} is '${JSON.stringify(record)}'`);
+      const { output } = await move.command([move.url, '--yes', '--abandon']);
+      await move.inOld(`drop role if exists ${role}`);
+      expect(output).toContain('No import was unfinished');
+      expect(await move.inOld("select to_regclass('public.undone')")).toBe('');
+    });
+
     site.it('is not copied while a superuser still writes', 15, 'written', async (move) => {
       await move.asOldOwner(small);
       const expectUnchanged = await move.remember();
