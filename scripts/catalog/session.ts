@@ -33,7 +33,7 @@ const settings = {
   lock_timeout: '20s',
 };
 
-export const unrecorded = {
+const unrecorded = {
   log_statement: 'none',
   log_min_error_statement: 'panic',
   log_min_duration_statement: '-1',
@@ -45,6 +45,11 @@ export const unrecorded = {
   track_activities: 'off',
   'pg_stat_statements.track': 'none',
 };
+
+/** Keeps the further statements of a superuser's session out of the server's log and statistics. */
+export const unrecordedSql = Object.entries(unrecorded)
+  .map(([name, value]) => `set ${name} = '${value}';`)
+  .join('\n');
 
 /** A query for the server at `endpoint`. Each call has its own connection, so that 50 databases do not take 50 at once. */
 export function queryAt(endpoint: Endpoint, open: (options: SessionOptions) => Sql): Query {

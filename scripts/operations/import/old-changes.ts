@@ -61,18 +61,9 @@ function setListSql(name: List, value: string): string {
 export async function changeOld(run: Import, changes: readonly OldChange[], list: List = 'undo'): Promise<void> {
   if (run.way === 'trial') throw new Error('a trial must not change the old server');
   const undo = literal(JSON.stringify(changes.map((change) => change.undo)));
-  await runSql(
-    run.workspace.old,
-    [
-      begin,
-      // a failed statement must not put a password into the old server's log
-      `set local log_statement = none; set local log_min_error_statement = panic; set local log_min_duration_statement = -1;`,
-      ownRecordSql(run),
-      ...changes.map(({ sql }) => `${sql};`),
-      setListSql(list, `list || ${undo}::jsonb`),
-      'commit',
-    ].join('\n'),
-  );
+  const statements = changes.map(({ sql }) => `${sql};`);
+  const script = [begin, ownRecordSql(run), ...statements, setListSql(list, `list || ${undo}::jsonb`), 'commit'];
+  await runSql(run.workspace.old, script.join('\n'));
 }
 
 /** Takes back the changes of one list, the newest first. Each leaves the record in the transaction that undoes it. */

@@ -1,5 +1,6 @@
 /** The dump in the workspace, and the programs that write and read it. No row passes through this process. */
 import { psql, readRows, runProgram, type Session } from '../../../access/programs.js';
+import { unrecordedSql } from '../../../catalog/session.js';
 import { isRefusal, UserError } from '../../../lib/errors.js';
 import { count, listSome } from '../../../plan/format.js';
 import { sizeText } from '../../../status/format.js';
@@ -91,8 +92,10 @@ export async function tryEach(session: Session, script: string): Promise<string[
 /** As tryEach(), for the statements of `entries`. pg_restore would give up a whole entry at its first error. */
 export async function tryRestore(run: Import, superuser: Session, entries: readonly Entry[]): Promise<string[]> {
   if (entries.length === 0) return [];
-  const script = `{ echo "set lc_messages = 'C';" && pg_restore --file=- "$@"; } | ${tolerantPsql}`;
-  const command = ['bash', '-o', 'pipefail', '-c', script, 'bash', ...restoreOptions, pathOf(run)];
+  // a user mapping has a password
+  const settings = `set lc_messages = 'C'; ${unrecordedSql}`;
+  const script = `{ echo "$0" && pg_restore --file=- "$@"; } | ${tolerantPsql}`;
+  const command = ['bash', '-o', 'pipefail', '-c', script, settings, ...restoreOptions, pathOf(run)];
   const output = await runProgram({ session: superuser, command }, listOf(entries));
   return errorsIn(output.replace(/^psql:<stdin>:\d+: WARNING: .*$/gm, ''));
 }

@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { runSql, type Session } from '../../../access/programs.js';
 import { escapeLiteral as literal } from '../../../access/sql.js';
+import { unrecordedSql } from '../../../catalog/session.js';
 import { noCancellation } from '../../../lib/cancellation.js';
 import { unlessRefusal } from '../../../lib/errors.js';
 import { verifierOf } from '../../../lib/verifier.js';
@@ -44,6 +45,7 @@ export async function withLoader<T>(run: Import, work: (sessions: Sessions) => P
   ]);
   // a table that forces row security would refuse its own rows
   const script = `
+    ${unrecordedSql}
     ${dropLoaderSql(run)}
     create role ${name} login bypassrls ${run.asSuperuser ? 'superuser' : ''} password ${literal(verifierOf(password))};
     alter role ${name} set event_triggers = off;

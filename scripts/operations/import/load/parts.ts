@@ -1,6 +1,7 @@
 /** The parts of a load that the whole copy and the cut-over of a subscription share. */
 import { shownName } from '../../../../cluster/catalog.js';
 import { runSql } from '../../../access/programs.js';
+import { unrecordedSql } from '../../../catalog/session.js';
 import { UserError } from '../../../lib/errors.js';
 import { listSome } from '../../../plan/format.js';
 import type { Import } from '../types.js';
@@ -77,7 +78,7 @@ export async function complete(run: Import, sessions: Sessions, survey: Survey, 
   await runSql(sessions.superuser, lendMaintenanceSql(run));
   const ofTables = await run.report.step('the copy is analyzed', async () => analyze(run, sessions, condition));
   const settings = copySettings(survey.settings, run.staging, sessions.roles);
-  const refused = await tryEach(sessions.superuser, settings.sql);
+  const refused = await tryEach(sessions.superuser, settings.sql && unrecordedSql + settings.sql);
   return [
     ...ofTables,
     ...settings.notes,

@@ -7,9 +7,10 @@
  */
 import { runSql, type Session } from '../../../access/programs.js';
 import { escapeLiteral as literal } from '../../../access/sql.js';
+import { unrecordedSql } from '../../../catalog/session.js';
 import type { Import } from '../types.js';
 import { subscriptionName } from './names.js';
-import { renewPassword, unrecordedSql } from './prepare.js';
+import { renewPassword } from './prepare.js';
 import { connectionString } from './reach.js';
 
 export const subscriptionSql = (run: Pick<Import, 'id'>) =>

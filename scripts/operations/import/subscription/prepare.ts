@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { readRows, runSql } from '../../../access/programs.js';
 import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../../access/sql.js';
-import { unrecorded } from '../../../catalog/session.js';
+import { unrecordedSql } from '../../../catalog/session.js';
 import { UserError } from '../../../lib/errors.js';
 import { verifierOf } from '../../../lib/verifier.js';
 import { serverText } from '../address.js';
@@ -11,11 +11,6 @@ import type { Import, OldChange } from '../types.js';
 import { readerName } from './names.js';
 import { loginProblems, readCandidates, tryLogins } from './reach.js';
 import { noteSchema } from './schema.js';
-
-/** Keeps the session's further statements out of the server's log and statistics. */
-export const unrecordedSql = Object.entries(unrecorded)
-  .map(([name, value]) => `set ${name} = ${literal(value)};`)
-  .join('\n');
 
 /** They override those of the server and of the database. A table's copy is one long statement, and prints money. */
 const readerSettings = {
