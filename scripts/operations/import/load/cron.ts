@@ -86,8 +86,12 @@ export async function startCron(run: Import, primary: Session): Promise<string[]
       `the old database's jobs need pg_cron; add it to preloadLibraries, set cron.database_name to ${shownName(run.database)} in postgresSettings, deploy, and run this again`,
     );
   // a superuser's job would run the functions that now belong to the database's owner
-  const superusersRole = run.asSuperuser ? 'postgres' : run.owner;
-  const moved = jobs.map((job) => (job.isSuperuser ? { ...job, user: superusersRole } : job));
+  const superusers = await readRows<{ name: string }>(primary, 'select rolname as name from pg_roles where rolsuper');
+  // on the old server, `postgres` may be an ordinary role
+  const isOwners = ({ isSuperuser, user }: CronJob) =>
+    isSuperuser ? !run.asSuperuser : superusers.some(({ name }) => name === user);
+  const userOf = (job: CronJob) => (isOwners(job) ? run.owner : job.isSuperuser ? 'postgres' : job.user);
+  const moved = jobs.map((job) => ({ ...job, user: userOf(job) }));
   const users = home === run.database ? (own?.users ?? []) : [];
   await runSql(
     { ...primary, database: home },
@@ -101,10 +105,7 @@ export async function startCron(run: Import, primary: Session): Promise<string[]
     listSome(some.map(({ id, name }) => (name === null ? id : shownName(name))));
   const notes: [readonly CronJob[], string][] = [
     [jobs.filter(({ isActive }) => !isActive), 'these jobs of pg_cron were off on the old server, and stay off'],
-    [
-      jobs.filter(({ isSuperuser }) => isSuperuser && !run.asSuperuser),
-      `these jobs of pg_cron ran as a superuser, and now run as ${shownName(run.owner)}`,
-    ],
+    [jobs.filter(isOwners), `these jobs of pg_cron run as ${shownName(run.owner)}, and not as a superuser`],
     [
       own?.jobs.filter((job) => !jobs.includes(job)) ?? [],
       'these jobs of pg_cron run in other databases, and were not copied',
