@@ -62,12 +62,17 @@ const rolesSql = `
          coalesce((select setconfig from pg_db_role_setting where (setdatabase, setrole) = (0, r.oid) and not ${isOurs('r')}), '{}') as settings
     from pg_authid r where oid in (table involved) and rolname !~ '^pg_' order by 1`;
 
-/** PostgreSQL 15 knows neither INHERIT nor SET for a membership, so they are written only where they matter. */
+/**
+ * PostgreSQL 15 knows neither INHERIT nor SET for a membership, so they are written only where they matter. A role's
+ * creator has a membership with neither, and needs none there.
+ */
 const membershipsSql = `
-  select format('grant %I to %I%s;', g.rolname, m.rolname, ' with ' || nullif(concat_ws(', ',
+  select format(case when bool_or(inherit_option or set_option) or g.rolname ~ '^pgraft_' then '%s'
+                     else 'select %L where current_setting(''server_version_num'')::int >= 160000 \\gexec' end,
+         format('grant %I to %I%s;', g.rolname, m.rolname, ' with ' || nullif(concat_ws(', ',
            case when bool_or(admin_option) then 'admin option' end,
            case when bool_or(inherit_option) <> m.rolinherit then 'inherit ' || bool_or(inherit_option) end,
-           case when not bool_or(set_option) and g.rolname !~ '^pgraft_' then 'set false' end), ''))
+           case when not bool_or(set_option) and g.rolname !~ '^pgraft_' then 'set false' end), '')))
     from pg_auth_members join pg_roles g on g.oid = roleid join pg_roles m on m.oid = member
    where roleid in (table involved) and member in (table involved) and not m.rolsuper and m.rolname !~ '^pg_'
    group by g.rolname, m.rolname, m.rolinherit order by 1`;

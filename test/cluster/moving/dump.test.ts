@@ -26,6 +26,7 @@ const roles = `
   alter role shop set search_path = "a b", public;
   create role pgraft_read_shop; create role pgraft_read_other;
   create role analyst login in role pgraft_read_shop, pgraft_read_other;
+  create role migrator createrole; set role migrator; create role "it's made"; reset role;
   create role outsider login password 'of another database';
   alter role postgres password 'of the superuser'`;
 
@@ -36,7 +37,7 @@ const withoutSchemas = `
   create function inlined(text) returns text immutable language sql as 'select inner_part($1)';
   create table names (name text check (outer_part(name) <> ''), small text generated always as (inlined(name)) stored);
   insert into names values (E'\\\\unrestrict a'), ('SET transaction_timeout = 0;');
-  grant select on names to pgraft_read_shop;
+  grant select on names to pgraft_read_shop, "it's made";
   reset role`;
 
 const definitions = `
@@ -105,6 +106,8 @@ describe('the file', () => {
     expect(await target.sql('shop', definitions)).toBe(await source.sql('shop', definitions));
     const others = `select rolname from pg_authid where rolname ~ 'outsider|other' or rolname = 'postgres' and rolpassword is not null`;
     expect(await target.sql('shop', others)).toBe('');
+    const ofCreator = "select admin_option from pg_auth_members where member = 'migrator'::regrole";
+    expect(await target.sql('shop', ofCreator)).toBe(options.version === 15 ? '' : 't');
 
     const again = await load(file);
     expect(again.status).toBe(3);
