@@ -1,6 +1,6 @@
 /** Findings about sequences and integer keys that are near their end. Pure. */
 import { shownName } from '../../cluster/catalog.js';
-import { psqlCommand } from '../lib/pasted-sql.js';
+import { pastedSql, psqlCommand } from '../lib/pasted-sql.js';
 import { limits, numberText, type Finding, type Weighed } from './finding.js';
 import type { Column, Counter } from './read-counters.js';
 
@@ -72,11 +72,15 @@ function remedyOf(
   if (sequence !== undefined && near.some(({ column }) => column === undefined))
     statements.push(`alter sequence ${sequence.name} as bigint no ${descends ? 'minvalue' : 'maxvalue'}`);
   // without the timeout, all clients would queue up behind a change that waits for its lock
-  const command = psqlCommand('', database, ["set lock_timeout = '5s'", ...statements].join('; '));
+  const sql = ["set lock_timeout = '5s'", ...statements].join('; ');
+  const command = psqlCommand('', database, sql);
   if (columns.length === 0) return { remedy: 'Raise its limit', command };
   const obstacles = [...new Set(columns.flatMap((column) => column.obstacles))];
   const first =
     obstacles.length === 0 ? '' : `. First remove what depends on the present type: ${obstacles.join(', ')}`;
   const widen = `Widen ${columns.length === 1 ? 'the column' : `the ${columns.length} columns that have these values`}`;
-  return { remedy: `${widen} at a quiet time, because a table is locked while it is rewritten${first}`, command };
+  const remedy = `${widen} at a quiet time, because a table is locked while it is rewritten${first}`;
+  if (!columns.some(({ mayRunCode }) => mayRunCode)) return { remedy, command };
+  const how = "Log in as the table's owner, because the superuser would run the functions of checks and indexes";
+  return { remedy: `${remedy}. ${how}, and run: ${pastedSql(sql)}`, command: null };
 }

@@ -15,6 +15,8 @@ const column = z.object({
   bytes: z.number(),
   /** What keeps ALTER TABLE from changing its type, or would be lost by that. */
   obstacles: z.array(z.string()),
+  /** A change of its type may run an owner's code, with the rights of the role that makes the change. */
+  mayRunCode: z.boolean(),
 });
 
 export type Column = Omit<z.infer<typeof column>, 'source'>;
@@ -85,6 +87,13 @@ const keys = `
   )
   select conrelid || '.' || number as source, bounds[cardinality(bounds) - 1]::text as value from bounds where cardinality(bounds) > 1`;
 
+/** ALTER TABLE plans queries on other tables too, for the foreign keys, and so calls the functions of their indexes. */
+const hasOwnersCode = `exists (
+  select from pg_depend used
+   where classid in ('pg_class'::regclass, 'pg_constraint'::regclass, 'pg_statistic_ext'::regclass)
+     and refclassid in ('pg_proc'::regclass, 'pg_operator'::regclass) and refobjid >= 16384
+     and not exists (select from pg_depend e where e.classid = used.refclassid and e.objid = used.refobjid and e.deptype = 'e'))`;
+
 /** A domain has the output function of its base type. A partition or a child table changes with its parent. */
 const columnsOf = `
   with recursive fed (source, relation, number) as (
@@ -101,7 +110,9 @@ const columnsOf = `
               and classid in ('pg_rewrite'::regclass, 'pg_policy'::regclass, 'pg_trigger'::regclass, 'pg_proc'::regclass,
                               'pg_attrdef'::regclass, 'pg_publication_rel'::regclass)
            union select 'the partition key' from pg_partitioned_table where partrelid = relation and number = any (partattrs)
-           union select 'the domain ' || atttypid::regtype where typtype = 'd') as obstacles
+           union select 'the domain ' || atttypid::regtype where typtype = 'd') as obstacles,
+         ${hasOwnersCode}
+           or exists (select from pg_constraint where contype = 'c' and conrelid = relation and number = any (conkey)) as "mayRunCode"
     from fed join pg_class c on c.oid = relation join pg_attribute on attrelid = relation and attnum = number
     join pg_type t on t.oid = atttypid
    where typoutput in ('int2out'::regproc, 'int4out'::regproc, 'int8out'::regproc) and attinhcount = 0

@@ -198,6 +198,16 @@ describe('keys', () => {
     expect(problemsOf(await diagnose())).toEqual([expect.stringContaining('sequence public.s450')]);
   });
 
+  it.each([
+    'alter table t add check (id > 0)',
+    "create function f(int) returns int immutable language sql as 'select 1'; create index on t (f(id))",
+  ])('leaves the widening to the owner after: %s', async (code) => {
+    await session("create table t (id serial); select setval('t_id_seq', 2e9::int)", code);
+    const finding = (await diagnose()).findings.find(({ kind }) => kind === 'key');
+    expect(finding?.command).toBeNull();
+    expect(finding?.remedy).toContain('alter table public.t alter column id type bigint');
+  });
+
   it('names the view that keeps a column from being widened', async () => {
     await session("create table t (id serial); create view v as table t; select setval('t_id_seq', 2e9::int)");
     expect((await diagnose()).findings[0]?.remedy).toContain('view public.v');
