@@ -43,3 +43,6 @@ export const recordsDirectory = `${clusterDirectory}/records`;
 export function recordFile(name: string): string {
   return `${recordsDirectory}/${name}.json`;
 }
+
+/** In every container. Its files are in memory, so a secret there reaches no disk. */
+export const memoryDirectory = '/dev/shm';

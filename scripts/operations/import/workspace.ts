@@ -13,7 +13,7 @@ import { portsInside, type Endpoint } from '../../../cluster/endpoints.js';
 import { networkName } from '../../../cluster/topology.js';
 import { answeringObjects } from '../../access/docker.js';
 import type { Engine } from '../../access/engine.js';
-import { volumeDirectory } from '../../access/image/paths.js';
+import { memoryDirectory, volumeDirectory } from '../../access/image/paths.js';
 import type { Live } from '../../access/open.js';
 import { readRows, runProgram, type Session } from '../../access/programs.js';
 import { runArguments } from '../../access/temporary-container.js';
@@ -95,7 +95,7 @@ async function choosePlace(live: Live): Promise<{ engine: Engine; image: string 
 
 /** @returns the path of a new file that only the container's user can read */
 async function storeSecret(session: Session, content: string): Promise<string> {
-  const path = `/dev/shm/${randomBytes(8).toString('hex')}`;
+  const path = `${memoryDirectory}/${randomBytes(8).toString('hex')}`;
   await runProgram({ session, command: ['sh', '-c', 'umask 077 && cat >"$0"', path] }, content);
   return path;
 }
