@@ -8,6 +8,7 @@ import { checkImport, type Checked } from './checks/check-import.js';
 import { expectEmpty } from './checks/empty.js';
 import { compareCopy, type Compared } from './compare/compare-copy.js';
 import { showNotes } from './finish.js';
+import { watchWrites } from './late-writes.js';
 import { copyDatabase } from './load/copy.js';
 import { finishCopy } from './load/finish.js';
 import { lockOut, readOpenness } from './lock-out.js';
@@ -78,8 +79,10 @@ export async function moveByDump(run: Import, attempt: Attempt): Promise<void> {
 }
 
 export async function compareAndSwap(run: Import, attempt: Attempt): Promise<void> {
-  const samePrimary = await pinPrimary(run);
-  await commit(run, attempt, await compareCopy(run), samePrimary);
+  const [samePrimary, expectUnwritten] = await Promise.all([pinPrimary(run), watchWrites(run.workspace.old)]);
+  const totals = await compareCopy(run);
+  await expectUnwritten();
+  await commit(run, attempt, totals, samePrimary);
 }
 
 async function askForIdentities(run: Import, keyless: readonly string[], { confirm }: Attempt): Promise<void> {
@@ -121,12 +124,14 @@ export async function moveByCutOver(run: Import, attempt: Attempt): Promise<void
     `select pg_terminate_backend(pid) from pg_stat_activity where datname = '${run.staging}' and backend_type = 'client backend'`,
   );
   await askForOutage(run, attempt);
-  const outage = { samePrimary: async () => run.primary() };
+  const outage = { samePrimary: async () => run.primary(), expectUnwritten: async () => Promise.resolve() };
   const { totals, notes } = await cutOver(run, async () => {
     outage.samePrimary = await pinPrimary(run);
     await beginOutage(run, attempt);
+    outage.expectUnwritten = await watchWrites(run.workspace.old);
   });
   showNotes(run, { notes });
+  await outage.expectUnwritten();
   await commit(run, attempt, totals, outage.samePrimary);
 }
 

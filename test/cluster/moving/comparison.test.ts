@@ -1,6 +1,9 @@
 /** The comparison of an import, between plain servers. */
+import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { psql, runSql, startProgram } from '../../../scripts/access/programs.js';
 import { withSnapshot } from '../../../scripts/operations/import/compare/snapshot.js';
+import { watchWrites } from '../../../scripts/operations/import/late-writes.js';
 import { compare, comparedDatabase, oddSettings, plantedDifferences } from './compared-database.js';
 import { PlainServer } from './plain-server.js';
 
@@ -145,6 +148,34 @@ describe.each([15, 17])('the comparison with PostgreSQL %i', (version) => {
       await expect(compare(...sessions, { snapshot })).rejects.toThrow('is at 3 in the copy, and at 2 in the old');
     });
     expect(await old.sql(name, `select count(*) from pg_stat_activity where state = 'idle in transaction'`)).toBe('0');
+  });
+
+  it("notices a superuser's write to a table that has been compared, also if that session stays", async () => {
+    const { sessions } = await onBoth('create table late as select 1 as id');
+    const [ours] = sessions;
+    const theirs = { ...ours, variables: { ...ours.variables, PGAPPNAME: 'application' } };
+    const stay = async (statement: string) => {
+      const { child } = startProgram({ session: theirs, command: psql });
+      child.stdin.write(`${statement}; select 'done';\n`);
+      await once(child.stdout, 'data');
+      return () => child.stdin.end();
+    };
+
+    const afterReading = await watchWrites(ours);
+    await runSql(theirs, 'select count(*) from public.late; vacuum analyze public.late');
+    await compare(...sessions);
+    await afterReading();
+
+    for (const write of [
+      'update public.late set id = 2',
+      'truncate public.late',
+      "do 'begin perform lo_create(0); end'",
+    ]) {
+      const expectUnwritten = await watchWrites(ours);
+      const leave = await stay(write);
+      await expect(expectUnwritten(), write).rejects.toThrow('a superuser has written to the old database');
+      leave();
+    }
   });
 
   it('says why it could take no snapshot', async () => {

@@ -80,6 +80,9 @@ vi.mock('../../../../../scripts/operations/import/finish.js', () => ({
   finishImport: step('finish', () => Object.assign(world, { way: undefined, hasMark: false })),
 }));
 vi.mock('../../../../../scripts/operations/import/writers.js', () => ({ expectNoWriters: step('writers') }));
+vi.mock('../../../../../scripts/operations/import/late-writes.js', () => ({
+  watchWrites: step('watch', () => step('unwritten')),
+}));
 vi.mock('../../../../../scripts/operations/import/checks/check-import.js', () => ({
   checkImport: step('check', () => ({ notes: [], keyless: [] })),
 }));
@@ -150,14 +153,23 @@ async function outcomeOf(form: Form): Promise<string> {
 }
 
 describe('a dump', () => {
-  it.each(['check', 'writers', 'question', 'change+', 'create+', 'lock-out+', 'copy', 'compare', 'empty', 'swap'])(
-    'leaves nothing if it fails at %s',
-    async (name) => {
-      failAt(name);
-      expect(await outcomeOf('dump')).toContain(`${name} fails`);
-      expect(world).toMatchObject(untouched);
-    },
-  );
+  it.each([
+    'check',
+    'writers',
+    'question',
+    'change+',
+    'create+',
+    'lock-out+',
+    'copy',
+    'compare',
+    'unwritten',
+    'empty',
+    'swap',
+  ])('leaves nothing if it fails at %s', async (name) => {
+    failAt(name);
+    expect(await outcomeOf('dump')).toContain(`${name} fails`);
+    expect(world).toMatchObject(untouched);
+  });
 
   it.each(['swap+', 'finish', 'finish+'])('is finished all the same after a failure at %s', async (name) => {
     failAt(name);
@@ -236,12 +248,15 @@ describe('a subscription', () => {
     expect(world).toMatchObject(following);
   });
 
-  it.each(['question', 'lock-out+', 'compare', 'same primary'])('stays if the cut-over fails at %s', async (name) => {
-    Object.assign(world, following);
-    failAt(name);
-    expect(await outcomeOf('cut-over')).toContain('The old database is open. The subscription stays');
-    expect(world).toMatchObject(following);
-  });
+  it.each(['question', 'lock-out+', 'compare', 'unwritten', 'same primary'])(
+    'stays if the cut-over fails at %s',
+    async (name) => {
+      Object.assign(world, following);
+      failAt(name);
+      expect(await outcomeOf('cut-over')).toContain('The old database is open. The subscription stays');
+      expect(world).toMatchObject(following);
+    },
+  );
 
   it.each(['end+', 'swap'])('leaves no copy that could fall behind if the cut-over fails at %s', async (name) => {
     Object.assign(world, following);
