@@ -27,11 +27,12 @@ const session = z.object({
   isMaintenance: z.boolean(),
 });
 
+/** The slotsync worker gives each of its short transactions the time at which the process began. */
 const sessions = `
   select pid, backend_type as type, usename as role, datname as database, coalesce(application_name, '') as application,
          state, wait_event as "waitEvent", coalesce(query, '') as statement,
          backend_start::text as "connectedAt", xact_start::text as "beganAt",
-         extract(epoch from clock_timestamp() - xact_start) as seconds,
+         case when backend_type <> 'slotsync worker' then extract(epoch from clock_timestamp() - xact_start) end as seconds,
          extract(epoch from clock_timestamp() - state_change) as "stateSeconds",
          case when pid not in (select pid from pg_stat_progress_vacuum)
               then greatest(age(backend_xmin), age(backend_xid)) end as "heldBack",
@@ -65,10 +66,14 @@ const locks = `
     select *, (locktype, database, relation, page, tuple, virtualxid, transactionid, classid, objid, objsubid)::text as tag
       from pg_locks where not granted or pid is null)`;
 
+/** pg_blocking_pids() does not know a standby's replay. That waits only for exclusive locks, so every holder blocks it. */
 const waits = `${locks}
   select leader as pid, coalesce(extract(epoch from clock_timestamp() - w.waitstart), 0) as seconds, w.locktype as lock,
          case when w.locktype = 'relation' then w.database || '/' || w.relation end as relation,
-         array(select distinct b from unnest(pg_blocking_pids(leader)) b where b <> 0) as blockers,
+         case when backend_type = 'startup'
+              then array(select distinct h.pid from pg_locks h
+                          where h.granted and (h.database, h.relation) = (w.database, w.relation) and h.pid <> w.pid)
+              else array(select distinct b from unnest(pg_blocking_pids(leader)) b where b <> 0) end as blockers,
          array(select distinct gid
                  from locks h join locks own using (virtualtransaction)
                  join pg_prepared_xacts on transaction = own.transactionid, ${conflicts}
