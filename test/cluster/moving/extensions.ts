@@ -18,6 +18,8 @@ export function extensions(site: Site): void {
       await move.inOld(`create extension postgis_topology cascade; insert into spatial_ref_sys (srid) values (990001);
         select topology.CreateTopology('roads', 4326)`);
       await move.asOldOwner(small);
+      await move.inOld("create function absolute(int) returns int language internal strict as 'int4abs'");
+      expect(await move.failingImport('--subscribe')).toContain('--as-superuser');
       await move.import('--subscribe', '--as-superuser');
       await move.inOld(`insert into spatial_ref_sys (srid) values (990002);
         select topology.TopoGeo_AddLineString('roads', 'srid=4326;linestring(0 0, 1 1)')`);
@@ -32,13 +34,12 @@ export function extensions(site: Site): void {
       const ticks = 'select count(*) from ticks';
       await eventually('the job', async () => Number(await move.inOld(ticks)), Boolean, wide);
       const expectUnchanged = await move.remember();
-      expect(await move.failingImport()).toContain('--as-superuser');
-      expect(await move.failingImport('--as-superuser')).toContain('cron.launch_active_jobs');
+      expect(await move.failingImport()).toContain('cron.launch_active_jobs');
       await expectUnchanged();
 
       await move.inOld('alter system set cron.launch_active_jobs = off; select pg_reload_conf()');
       let released = '';
-      const { status, output } = await move.held(['--as-superuser'], async () => {
+      const { status, output } = await move.held([], async () => {
         released = await move.inNew('select now()');
       });
       expect(status, output).toBe(0);
