@@ -16,7 +16,8 @@ export function extensions(site: Site): void {
   describe('with extensions', () => {
     site.it('PostGIS and its topology move by subscription', 'extended', 'maps', async (move) => {
       await move.inOld(`create extension postgis_topology cascade; insert into spatial_ref_sys (srid) values (990001);
-        select topology.CreateTopology('roads', 4326)`);
+        grant usage on schema topology to shop; grant all on all tables in schema topology to shop;
+        grant all on all sequences in schema topology to shop; set role shop; select topology.CreateTopology('roads', 4326)`);
       await move.asOldOwner(small);
       await move.inOld("create function absolute(int) returns int language internal strict as 'int4abs'");
       expect(await move.failingImport('--subscribe')).toContain('--as-superuser');
@@ -24,7 +25,7 @@ export function extensions(site: Site): void {
       await move.inOld(`insert into spatial_ref_sys (srid) values (990002);
         select topology.TopoGeo_AddLineString('roads', 'srid=4326;linestring(0 0, 1 1)')`);
       await move.import('--cut-over', '--as-superuser');
-      expect(await move.expectMoved()).toContain('roads.edge_data|postgres|1|');
+      expect(await move.expectMoved()).toContain('roads.edge_data|shop|1|');
     });
 
     const title = 'TimescaleDB, PostGIS and pg_partman move by dump, and no job of pg_cron runs during the move';

@@ -152,7 +152,7 @@ export class Move {
   async expectEqual(copy = this.database): Promise<string> {
     const [old, moved] = await Promise.all([this.inOld(contents), this.site.sql(copy, contents)]);
     expect(old).toMatch(/^public\.\w+\|\w+\|[1-9]\d*\|[0-9a-f]{32}$/m);
-    expect(moved).toBe(old);
+    expect(moved.split('\n')).toEqual(old.split('\n'));
     return moved;
   }
 
