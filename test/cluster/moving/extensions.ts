@@ -48,6 +48,7 @@ export function extensions(site: Site): void {
       await site.until(`(${ticks}) > ${moved}`, 'shop');
       const early = `${ticks} where at < '${released}'; select count(*) from cron.job_run_details where status = 'failed' and start_time > '${released}'`;
       expect(await move.inNew(early)).toBe(`${moved}\n0`);
+      await move.inNew('update cron.job set active = false');
       const contents = await move.inOld(extendedContents);
       expect(contents).toMatch(/^0\|80\|.*\n1\|16001\|/);
       expect(await move.inNew(extendedContents)).toBe(contents);

@@ -56,7 +56,9 @@ export function safety(site: Site): void {
 
   describe('a subscription', () => {
     site.it('is not cut over while its copy differs, and can be cut over afterwards', 17, 'spoilt', async (move) => {
-      await move.asOldOwner(`${small} create table lines (id int primary key references orders); insert into lines values (7)`);
+      await move.asOldOwner(
+        `${small} create table lines (id int primary key references orders); insert into lines values (7)`,
+      );
       await move.import('--subscribe');
       const staging = await move.staging();
       await site.sql(staging, "update orders set note = 'spoilt' where id = 7");
