@@ -35,7 +35,7 @@ export function refusals(site: Site): void {
       await refuses([url, '--yes'], /password/, { PGPASSWORD: 'wrong' });
       await refuses([old.url('refused', 'shop'), '--yes'], /superuser/, { PGPASSWORD: 'former' });
       await refuses([url, '--yes', '--database', 'unknown'], /unknown/);
-      await refuses([old.url('sorted'), '--yes', '--database', 'refused'], /locale"?: ['"]C['"]/);
+      await refuses([old.url('sorted'), '--yes', '--database', 'refused'], /"locale": ?"C"/);
       await refuses([url], /--yes/);
       await refuses([url, '--yes', '--cut-over'], /--subscribe/);
       await refuses([url, '--yes', '--subscribe'], /shapes/);
