@@ -17,6 +17,6 @@ describe('an option that only some benchmarks heed', () => {
   it('is refused otherwise, naming whom it is for', () => {
     expect(() => {
       checkHeeded(chosen('timeline', 'outage'), ['size'], benchmarks);
-    }).toThrow(/^--size says nothing to outage, timeline; it is for loads, release, bucket, import$/);
+    }).toThrow(/^--size says nothing to outage, timeline; it is for loads, release, bucket, import, diagnose$/);
   });
 });
