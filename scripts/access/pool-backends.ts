@@ -9,7 +9,7 @@ type Server = Pick<NodeView, 'container' | 'endpoint'>;
 /** Milliseconds. */
 const deadline = 5_000;
 
-/** The name by which `pooler` knows the server. Undefined if that cannot be told, because its machine does not answer. */
+/** The name by which `pooler` knows the server. Undefined if that name is unknown, because its machine does not answer. */
 export function serverNameFor({ machine }: Pooler, node: Server): string | undefined {
   return machine === undefined ? node.container : node.endpoint?.host;
 }

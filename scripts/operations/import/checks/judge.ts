@@ -1,4 +1,4 @@
-/** All that speaks against an import and can be told from the two catalogs. Pure. */
+/** All that speaks against an import and shows in the two catalogs. Pure. */
 import { someOf } from '../../../preflight/findings.js';
 import { collationFindings, databaseFindings, proposedOwner } from './database.js';
 import { extensionFindings, sharingNotes } from './extensions.js';
