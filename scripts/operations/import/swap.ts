@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import * as z from 'zod';
 import { psql, readRows, runSql, startProgram, type Session } from '../../access/programs.js';
 import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../access/sql.js';
-import { elementsOf } from '../../catalog/setting-values.js';
 import { noCancellation } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
+import { setClause } from '../backups/database/load.js';
 import type { Compared } from './compare/compare-copy.js';
 import { commitMark, replacedName } from './names.js';
 import type { Import } from './types.js';
@@ -77,9 +77,8 @@ export function inheritanceSql(staging: string, { limit, grants, settings }: Dec
       `grant ${right} on database ${staging} to ${role === null ? 'public' : quoted(role)}${isGrantable ? ' with grant option' : ''};`,
   );
   const setting = settings.map(({ role, line }) => {
-    const [name, value] = [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)];
     const subject = role === null ? 'database' : `role ${quoted(role)} in database`;
-    return `alter ${subject} ${staging} set ${quoted(name)} = ${elementsOf(name, value).map(literal).join(', ')};`;
+    return `alter ${subject} ${staging} ${setClause(line)};`;
   });
   return [`alter database ${staging} connection limit ${limit};`, ...granting, ...setting].join('\n');
 }
