@@ -1,27 +1,17 @@
 /** The database of the cluster in which a copy is built. */
 import { readRows, runSql, type Session } from '../../access/programs.js';
 import { escapeLiteral as literal } from '../../access/sql.js';
-import { noCancellation } from '../../lib/cancellation.js';
+import { localeOptionsSql } from '../backups/database/dump.js';
+import { runToEnd } from '../backups/database/load.js';
 import { removeLoadLeftovers } from './load/loader.js';
 import { stagingName } from './names.js';
 import type { Import } from './types.js';
-
-/** The server would finish the script after a Ctrl-C too, and the cleanup could overtake it. */
-export async function runToEnd(session: Session, script: string): Promise<void> {
-  session.end.throwIfAborted();
-  await runSql({ ...session, end: noCancellation.end }, script);
-}
 
 /** It has the encoding and the locale of the declared database, and belongs to the superuser until the swap. */
 export async function createStaging({ primary, staging, database }: Import): Promise<void> {
   await runToEnd(
     await primary(),
-    `select format('create database ${staging} template template0 allow_connections false encoding %L lc_collate %L lc_ctype %L',
-                   pg_encoding_to_char(encoding), datcollate, datctype)
-            || case datlocprovider when 'i' then format(' locale_provider icu icu_locale %L', datlocale)
-                                   when 'b' then format(' locale_provider builtin builtin_locale %L', datlocale)
-                                   else ' locale_provider libc' end
-            || coalesce(' icu_rules ' || quote_literal(daticurules), '')
+    `select 'create database ${staging} template template0 allow_connections false ' || ${localeOptionsSql}
        from pg_database where datname = ${literal(database)} \\gexec
      revoke all on database ${staging} from public;
      alter database ${staging} allow_connections true`,

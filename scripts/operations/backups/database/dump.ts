@@ -39,13 +39,17 @@ export interface Dump {
 
 const file = `${volumeDirectory}/database.dump`;
 
+/** For a row of pg_database: the options of CREATE DATABASE that give another database its encoding and locale. */
+export const localeOptionsSql = `
+  format('encoding %L lc_collate %L lc_ctype %L', pg_encoding_to_char(encoding), datcollate, datctype)
+    || case datlocprovider when 'i' then format(' locale_provider icu icu_locale %L', datlocale)
+                           when 'b' then format(' locale_provider builtin builtin_locale %L', datlocale)
+                           else ' locale_provider libc' end
+    || coalesce(' icu_rules ' || quote_literal(daticurules), '')`;
+
 export const databasesSql = `
   select datname as name, pg_get_userbyid(datdba) as owner, pg_database_size(d.oid) as bytes, pg_encoding_to_char(encoding) as encoding,
-         format('encoding %L lc_collate %L lc_ctype %L', pg_encoding_to_char(encoding), datcollate, datctype)
-           || case datlocprovider when 'i' then format(' locale_provider icu icu_locale %L', datlocale)
-                                  when 'b' then format(' locale_provider builtin builtin_locale %L', datlocale)
-                                  else ' locale_provider libc' end
-           || coalesce(' icu_rules ' || quote_literal(daticurules), '') as locale,
+         ${localeOptionsSql} as locale,
          coalesce((select setconfig from pg_db_role_setting where setdatabase = d.oid and setrole = 0), '{}') as settings
     from pg_database d where datconnlimit <> -2 order by datname`;
 

@@ -95,7 +95,7 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
 }
 
 /** The server would finish the script after a Ctrl-C too, and the cleanup would not know which databases there are. */
-async function runToEnd(session: Session, script: string): Promise<void> {
+export async function runToEnd(session: Session, script: string): Promise<void> {
   session.end.throwIfAborted();
   await runSql({ ...session, end: noCancellation.end }, script);
 }
