@@ -1,4 +1,8 @@
-/** Why the subscription's workers fail. PostgreSQL only counts their errors, and starts them again, so the log is read. */
+/**
+ * Why the subscription's workers fail. PostgreSQL only counts their errors, and starts them again, so the log is read.
+ * Its lines have no SQLSTATE, but they are always in English: the servers' image has no translations, and the temporary
+ * login on the old server has lc_messages = C.
+ */
 import { readLogs, type LogLine } from '../../../access/follow-logs.js';
 import type { Session } from '../../../access/programs.js';
 
@@ -53,6 +57,11 @@ export async function readFailures({ engine, container }: Session, subscription:
 function patienceFor({ message, target }: Failure): number {
   if (target !== undefined) return 0;
   return message.includes('is active for PID') ? 90_000 : 20_000;
+}
+
+/** Whether the worker did not get as far as a session on the old server. */
+export function isUnconnected({ message }: Failure): boolean {
+  return message.includes('could not connect to the publisher');
 }
 
 /** The latest failure, if it has recurred for too long to end by itself. A lack of workers only slows the copy. Pure. */

@@ -10,7 +10,7 @@ import { found, notYet, waitUntil, type ProbeResult } from '../../../lib/wait.js
 import { someOf } from '../../../preflight/findings.js';
 import type { Import } from '../types.js';
 import { copyAgain, resume } from './control.js';
-import { failureText, lastingFailure, readFailures, type Failure } from './failures.js';
+import { failureText, isUnconnected, lastingFailure, readFailures, type Failure } from './failures.js';
 import { startOver, subscriptionName } from './names.js';
 import { expectIntact, movement, progressLine, readSlots, readSubscription, withoutSlot } from './progress.js';
 import type { Slots, Subscription } from './progress.js';
@@ -138,7 +138,7 @@ class Follower {
     const failure = lastingFailure(failures);
     if (failure === undefined) return;
     // a migration is the usual cause, and the error does not say so. An old server that is down is no news here
-    if (!failure.message.startsWith('could not connect')) await expectSameSchema(run);
+    if (!isUnconnected(failure)) await expectSameSchema(run);
     const { target } = failure;
     if (target !== undefined && !this.isOutage && !this.repaired.has(target)) {
       const tables = await this.tolerating(async () => tablesNamed(staging, target));

@@ -12,7 +12,10 @@ import { readerName } from './names.js';
 import { loginProblems, readCandidates, tryLogins } from './reach.js';
 import { noteSchema } from './schema.js';
 
-/** They override those of the server and of the database. A table's copy is one long statement, and prints money. */
+/**
+ * They override those of the server and of the database. A table's copy is one long statement, and prints money.
+ * The subscription's log repeats the old server's errors without their SQLSTATE, so they are recognized by their words.
+ */
 const readerSettings = {
   statement_timeout: '0',
   transaction_timeout: '0',
@@ -22,6 +25,7 @@ const readerSettings = {
   event_triggers: 'off',
   row_security: 'off',
   lc_monetary: 'C',
+  lc_messages: 'C',
 };
 
 /** The first release of each major version in which a database's connection limit does not apply to senders. */

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   failuresIn,
   failureText,
+  isUnconnected,
   lastingFailure,
   type Failure,
 } from '../../../../../../scripts/operations/import/subscription/failures.js';
@@ -59,6 +60,14 @@ describe('the log', () => {
     ];
     expect(failuresIn(lines, 'ours')).toEqual([]);
   });
+});
+
+it.each([
+  ['could not connect to the publisher: Connection refused', true],
+  ['apply worker for subscription "ours" could not connect to the publisher: Connection refused', true],
+  ['could not start WAL streaming: ERROR:  replication slot "s" does not exist', false],
+])('knows from the words of PostgreSQL 17 and 18 whether a worker has failed to connect: %s', (message, expected) => {
+  expect(isUnconnected({ time: 0, message })).toBe(expected);
 });
 
 describe('a failure lasts', () => {
