@@ -47,7 +47,7 @@ export async function finishImport(run: Import, commit: Commit, onServing?: () =
     );
 }
 
-/** The import has nothing left to do, but the user has. */
+/** The copy is in its place, and this run can do no more. The message says what the user has left to do. */
 export class FinishedError extends UserError {}
 
 /** @returns false if it is kept, because it is not empty */

@@ -29,13 +29,13 @@ export async function importDatabase(
   request: ImportRequest,
   tools: CommandTools,
 ): Promise<Moved | undefined> {
-  const attempt: Attempt = { stake: 'nothing', wasLockedOut: false, confirm: tools.confirm };
+  const attempt: Attempt = { form, stake: 'nothing', wasLockedOut: false, confirm: tools.confirm };
   const opened: { run?: Import } = {};
   const work = withImport(request, tools, async (run) => {
     opened.run = run;
     await claimImport(run);
     await expectOtherDatabase(run);
-    const commit = await advance(form, run, attempt);
+    const commit = await advance(run, attempt);
     return commit && finish(run, commit, attempt);
   });
   try {
@@ -46,7 +46,8 @@ export async function importDatabase(
   }
 }
 
-async function advance(form: Form, given: Import, attempt: Attempt): Promise<Commit | undefined> {
+async function advance(given: Import, attempt: Attempt): Promise<Commit | undefined> {
+  const { form } = attempt;
   const progress = await readProgress(given);
   const step = nextStep(form, given, progress);
   const { record } = progress;
@@ -74,6 +75,11 @@ async function advance(form: Form, given: Import, attempt: Attempt): Promise<Com
 }
 
 async function finish(run: Import, commit: Commit, attempt: Attempt): Promise<Moved> {
+  // the last steps apply the declaration, which needs the cluster's lock, and --subscribe does not hold that lock
+  if (attempt.form === 'subscribe')
+    throw new FinishedError(
+      `database ${shownName(run.database)} has been moved already, and only the last steps of its import are left; repeat the command without --subscribe to finish them`,
+    );
   attempt.stake = 'all-unless-committed';
   attempt.commit = commit;
   await finishImport(run, commit, () => {

@@ -14,9 +14,10 @@ import { finishCopy } from './load/finish.js';
 import { lockOut, readOpenness } from './lock-out.js';
 import { changeOld } from './old-changes.js';
 import type { CommandTools } from './open-import.js';
+import type { Form } from './progress.js';
 import { createStaging } from './staging.js';
 import { checkSubscription } from './subscription/check.js';
-import { cutOver } from './subscription/cut-over.js';
+import { cutOver, prepareCutOver } from './subscription/cut-over.js';
 import { endSubscription } from './subscription/end.js';
 import { prepareSubscription } from './subscription/prepare.js';
 import { subscribe } from './subscription/subscribe.js';
@@ -36,6 +37,7 @@ export type Stake = 'nothing' | 'lock-out' | 'all-but-subscription' | 'all' | 'a
 
 /** One run of the command. */
 export interface Attempt {
+  readonly form: Form;
   stake: Stake;
   /** An earlier run has begun the outage, with the user's consent. */
   wasLockedOut: boolean;
@@ -124,15 +126,18 @@ export async function moveByCutOver(run: Import, attempt: Attempt): Promise<void
     `select pg_terminate_backend(pid) from pg_stat_activity where datname = '${run.staging}' and backend_type = 'client backend'`,
   );
   await askForOutage(run, attempt);
-  const outage = { samePrimary: async () => run.primary(), expectUnwritten: async () => Promise.resolve() };
-  const { totals, notes } = await cutOver(run, async () => {
-    outage.samePrimary = await pinPrimary(run);
-    await beginOutage(run, attempt);
-    outage.expectUnwritten = await watchWrites(run.workspace.old);
+  const caughtUp = await prepareCutOver(run);
+  const samePrimary = await pinPrimary(run);
+  await beginOutage(run, attempt);
+  const expectUnwritten = await watchWrites(run.workspace.old);
+  // a refusal is cheap only while the subscription exists
+  const { totals, notes } = await cutOver(run, caughtUp, async () => {
+    await expectUnwritten();
+    await expectEmpty(await samePrimary(), run.database);
   });
+  attempt.stake = 'all';
   showNotes(run, { notes });
-  await outage.expectUnwritten();
-  await commit(run, attempt, totals, outage.samePrimary);
+  await commit(run, attempt, totals, samePrimary);
 }
 
 /** For a cut-over that was killed between the end of its subscription and the swap. */
@@ -150,12 +155,7 @@ async function commit(
 ): Promise<void> {
   const { database, staging, report } = run;
   const finished = await report.step(`the copy is database ${shownName(database)}`, async () => {
-    if (run.way === 'subscription') {
-      // a refusal is cheap only while the subscription exists
-      await expectEmpty(await samePrimary(), database);
-      if (attempt.stake === 'lock-out') attempt.stake = 'all';
-      await endSubscription(run);
-    }
+    if (run.way === 'subscription') await endSubscription(run);
     const [{ notes, swapSql }, { limit }] = await Promise.all([finishCopy(run), readOpenness(run.workspace.old)]);
     if (limit !== 0)
       throw new UserError('the old database has been opened during the import, so the copy may lack its latest writes');

@@ -23,24 +23,43 @@ const [shortLag, longLag] = [2_000, 60_000];
 /** The old database is reopened only afterwards. */
 const resumeDeadline = 30_000;
 
-/** After a success the subscription is paused. After a failure it goes on, so the cut-over can be tried again. */
-export async function cutOver(
-  run: Import,
-  beginOutage: () => Promise<void>,
-): Promise<{ notes: readonly string[]; totals: Compared }> {
-  let staging = await run.primary(run.staging);
-  const follow = async (progress: (line: string) => void, isOutage = false) => {
-    staging = await catchUp(run, { progress, isOutage, staging });
-  };
-  const copied = await run.report.step('the copy catches up with the old database', async (progress) => {
-    const tables = await expectReady(run, staging);
-    await reduceLag(async () => follow(progress), run.live.clock);
+/** A copy that is at most a short way behind the old database. */
+export interface CaughtUp {
+  /** The staging database on the server that was the primary last. */
+  readonly staging: Session;
+  /** The subscribed tables. */
+  readonly copied: readonly string[];
+}
+
+/** The part of a cut-over that comes before the outage. */
+export async function prepareCutOver(run: Import): Promise<CaughtUp> {
+  return run.report.step('the copy catches up with the old database', async (progress) => {
+    let staging = await run.primary(run.staging);
+    const copied = await expectReady(run, staging);
+    const round = async () => {
+      staging = await catchUp(run, { progress, staging });
+    };
+    await reduceLag(round, run.live.clock);
     // the wait may have taken hours
     await expectSameSchema(run);
-    return tables;
+    return { staging, copied };
   });
-  await beginOutage();
-  await run.report.step('the last changes are applied', async (progress) => follow(progress, true));
+}
+
+/**
+ * The clients are locked out. After a success the subscription is paused, and the caller must end it. After a failure it
+ * goes on, so the cut-over can be tried again.
+ *
+ * @param lastChecks run after the comparison. The subscription goes on also if they refuse
+ */
+export async function cutOver(
+  run: Import,
+  { staging: former, copied }: CaughtUp,
+  lastChecks: () => Promise<void>,
+): Promise<{ notes: readonly string[]; totals: Compared }> {
+  const staging = await run.report.step('the last changes are applied', async (progress) =>
+    catchUp(run, { progress, isOutage: true, staging: former }),
+  );
   // a migration may have run until the lock-out. This check runs beside the other steps
   const hasSameSchema = expectSameSchema(run);
   hasSameSchema.catch(() => undefined);
@@ -49,6 +68,7 @@ export async function cutOver(
     const { notes } = await copyRest(run, { copied });
     const totals = await compareCopy(run);
     await hasSameSchema;
+    await lastChecks();
     return { notes, totals };
   } catch (error) {
     const differing = error instanceof CopyDiffersError ? error.tables : [];

@@ -15,6 +15,7 @@ const { world, step } = vi.hoisted(() => {
     isClosed: false,
     hasCopy: false,
     isSubscribed: false,
+    isPaused: false,
     isMoved: false,
     hasMark: false,
     /** Each runs before the step of that name, or after it if the name ends with a plus. */
@@ -36,7 +37,7 @@ const id = '0123456789abcdef';
 const totals = { tables: 1, rows: 2, sequences: 3 };
 const noNotes = () => ({ notes: [] });
 
-vi.mock('../../../../../scripts/access/programs.js', () => ({ runSql: step('sql') }));
+vi.mock('../../../../../scripts/access/programs.js', () => ({ runSql: step('sql'), readRows: step('rows', () => []) }));
 vi.mock('../../../../../scripts/operations/import/open-import.js', () => {
   type Work = (run: object) => Promise<unknown>;
   return {
@@ -87,8 +88,14 @@ vi.mock('../../../../../scripts/operations/import/checks/check-import.js', () =>
   checkImport: step('check', () => ({ notes: [], keyless: [] })),
 }));
 vi.mock('../../../../../scripts/operations/import/checks/empty.js', () => ({ expectEmpty: step('empty') }));
-vi.mock('../../../../../scripts/operations/import/compare/compare-copy.js', () => ({ compareCopy: step('compare') }));
-vi.mock('../../../../../scripts/operations/import/load/copy.js', () => ({ copyDatabase: step('copy') }));
+vi.mock('../../../../../scripts/operations/import/compare/compare-copy.js', () => ({
+  CopyDiffersError: class extends Error {},
+  compareCopy: step('compare'),
+}));
+vi.mock('../../../../../scripts/operations/import/load/copy.js', () => ({
+  copyDatabase: step('copy'),
+  copyRest: step('rest', () => noNotes()),
+}));
 vi.mock('../../../../../scripts/operations/import/load/finish.js', () => ({
   finishCopy: step('finish copy', () => noNotes()),
 }));
@@ -101,11 +108,26 @@ vi.mock('../../../../../scripts/operations/import/subscription/prepare.js', () =
 vi.mock('../../../../../scripts/operations/import/subscription/subscribe.js', () => ({
   subscribe: step('subscribe', () => (world.isSubscribed = true)),
 }));
-vi.mock('../../../../../scripts/operations/import/subscription/cut-over.js', () => ({
-  cutOver: async (_: unknown, beginOutage: () => Promise<void>) => beginOutage().then(step('compare', noNotes)),
+vi.mock('../../../../../scripts/operations/import/subscription/follow.js', () => ({ catchUp: step('catch up') }));
+vi.mock('../../../../../scripts/operations/import/subscription/schema.js', () => ({
+  expectSameSchema: step('schema'),
 }));
+vi.mock('../../../../../scripts/operations/import/subscription/tables.js', () => ({
+  readTables: step('tables', () => []),
+}));
+vi.mock('../../../../../scripts/operations/import/subscription/progress.js', () => ({
+  expectIntact: () => undefined,
+  readSlots: step('slots'),
+  readSubscription: step('subscription'),
+}));
+vi.mock('../../../../../scripts/operations/import/subscription/control.js', () => ({
+  subscriptionSql: () => '',
+  freeze: step('freeze', () => (world.isPaused = true)),
+  resume: step('resume', () => (world.isPaused = false)),
+}));
+vi.mock('../../../../../scripts/operations/import/primary.js', () => ({ primarySessions: () => step('primary') }));
 vi.mock('../../../../../scripts/operations/import/subscription/end.js', () => ({
-  endSubscription: step('end', () => (world.isSubscribed = false)),
+  endSubscription: step('end', () => Object.assign(world, { isSubscribed: false, isPaused: false })),
 }));
 
 function commitSwap(): void {
@@ -117,6 +139,7 @@ const untouched = {
   isClosed: false,
   hasCopy: false,
   isSubscribed: false,
+  isPaused: false,
   isMoved: false,
   hasMark: false,
 };
@@ -248,13 +271,34 @@ describe('a subscription', () => {
     expect(world).toMatchObject(following);
   });
 
-  it.each(['question', 'lock-out+', 'compare', 'unwritten', 'same primary'])(
-    'stays if the cut-over fails at %s',
+  it.each(['question', 'lock-out+', 'freeze+', 'compare', 'unwritten', 'same primary'])(
+    'goes on following if the cut-over fails at %s',
     async (name) => {
       Object.assign(world, following);
       failAt(name);
       expect(await outcomeOf('cut-over')).toContain('The old database is open. The subscription stays');
       expect(world).toMatchObject(following);
+    },
+  );
+
+  it('goes on following if the declared database was written during the comparison', async () => {
+    Object.assign(world, following);
+    world.faults.set('compare+', () => {
+      failAt('empty');
+    });
+    expect(await outcomeOf('cut-over')).toContain('empty fails');
+    expect(world).toMatchObject(following);
+  });
+
+  it.each(['dump', 'cut-over'] as const)(
+    'leaves the last steps of a committed cut-over to the form %s, which holds the lock',
+    async (form) => {
+      const committed = { ...moved, way: 'subscription', hasMark: true };
+      Object.assign(world, committed);
+      expect(await outcomeOf('subscribe')).toContain('repeat the command without --subscribe');
+      expect(world).toMatchObject(committed);
+      expect(await outcomeOf(form)).toBe('success');
+      expect(world).toMatchObject(moved);
     },
   );
 
