@@ -70,7 +70,7 @@ export function kills(site: Site): void {
       await move.import('--subscribe');
       await killed(move, atLockOut, '--cut-over');
       await killed(move, afterCommit, '--cut-over');
-      await move.failingImport('--abandon');
+      expect(await move.failingImport('--abandon')).toContain('cannot be abandoned');
       await move.expectLockedOut();
       await move.import('--cut-over');
       await move.expectMoved();

@@ -11,6 +11,9 @@ import { workload } from './databases.js';
 import { quietly, rolePassword, type OldServer } from './old-server.js';
 import type { Site } from './site.js';
 
+/** Milliseconds. A subscription copies two tables at a time, and Gitea has more than a hundred. */
+export const importDeadline = 12 * wide;
+
 export class Move {
   readonly #running = new Set<number>();
 
@@ -50,7 +53,11 @@ export class Move {
   async command(args: readonly string[], options: RunOptions = {}): Promise<Ended> {
     const env = { PGPASSWORD: this.old.password, ...options.env };
     const ended = await this.#tracked(options, async (tracking) =>
-      this.site.project.run('node', ['scripts/run.mjs', 'import', ...args], { ...tracking, env, deadline: 8 * wide }),
+      this.site.project.run('node', ['scripts/run.mjs', 'import', ...args], {
+        ...tracking,
+        env,
+        deadline: importDeadline,
+      }),
     );
     console.info(`$ import ${args.join(' ')}\n${ended.output}`);
     expect(ended.output).not.toContain(this.old.secret);
@@ -111,7 +118,7 @@ export class Move {
 
   /** Has pgbench write to the database `varied` on the old server, until it loses its connections. */
   async serve(): Promise<{ ended: Promise<Ended> }> {
-    const script = join(this.site.project.directory, 'workload.sql');
+    const script = join(this.site.project.directory, 'workload.pgbench');
     writeFileSync(script, workload);
     const load = ['--no-vacuum', '--client=2', '--rate=10', '--time=3600', `--file=${script}`];
     const ended = this.#client(['pgbench', ...load], 'shop');
@@ -179,11 +186,16 @@ export class Move {
     return outcomeOf(url, statement);
   }
 
-  /** After a failed case, removes what would make the next case fail too. It does not rely on the product for that. */
+  /** Ends the case's programs and sessions. After a failure, it also removes what the import has left, without the product's help. */
   async close(hasFailed: boolean): Promise<void> {
     for (const pid of this.#running) process.kill(-pid, 'SIGKILL');
+    // a sleeping session outlives its client, and its open transaction would keep every later slot from being created
+    await this.old.sql('postgres', endSessions(`datname = '${this.database}'`));
     if (!hasFailed) return;
-    await this.site.sql('postgres', 'drop role if exists gate_held, gate_broken');
+    await this.site.sql(
+      'postgres',
+      `drop role if exists gate_held, gate_broken; ${endSessions("query like 'do $wait$%'")}`,
+    );
     await awaitUnlocked(this.site.project.prefix);
     await this.site.sql('postgres', clearCluster);
     await this.old.sql('postgres', clearOldServer(this.database));
@@ -205,6 +217,9 @@ export class Move {
   }
 }
 
+const endSessions = (condition: string) =>
+  `select pg_terminate_backend(pid, 10000) from pg_stat_activity where ${condition};`;
+
 const dropTemporaryRoles = String.raw`
   select format('drop owned by %1$I; drop role %1$I', rolname) from pg_roles where rolname like 'pgraft_import%' \gexec`;
 
@@ -218,7 +233,7 @@ const clearCluster = String.raw`
   ${dropTemporaryRoles}`;
 
 const clearOldServer = (database: string) => String.raw`
-  select pg_terminate_backend(pid, 10000) from pg_stat_activity where datname = '${database}';
+  ${endSessions(`datname = '${database}'`)}
   select pg_drop_replication_slot(slot_name) from pg_replication_slots;
-  drop database ${database} with (force);
+  drop database if exists ${database} with (force);
   ${dropTemporaryRoles}`;

@@ -18,7 +18,7 @@ export function safety(site: Site): void {
 
       await site.sql('postgres', 'drop role gate_broken');
       await move.import();
-      await move.command([move.url, '--yes', '--abandon']);
+      expect(await move.import('--abandon')).toContain('The old database stays closed');
       await move.expectMoved();
     });
 
@@ -78,11 +78,17 @@ export function safety(site: Site): void {
         update pg_subscription_rel set srsubstate = 'f', srsublsn = null where srrelid = 'visits'::regclass;
         update pg_replication_origin set roname = format('pg_%s_%s', srsubid, srrelid) from pg_subscription_rel
          where roname = 'visits' and srsubstate = 'f'; commit`;
-      await site.sql(await move.staging(), unfinished);
-      const isStranded = (log: string) => /replication slot "pg_\w+_sync_\w+" does not exist/.test(log);
+      const staging = await move.staging();
+      await site.sql(staging, unfinished);
+      // the log also has the errors of the earlier cases
+      const slot = await site.sql(
+        staging,
+        "select format('pg_%s_sync_%s', srsubid, srrelid) from pg_subscription_rel where srrelid = 'visits'::regclass",
+      );
+      const isStranded = (log: string) => new RegExp(`replication slot "${slot}_\\d+" does not exist`).test(log);
       await eventually('the error of a stranded table', async () => site.logs(), isStranded, wide);
       await move.asOldOwner("insert into visits values ('while stranded', 1)");
-      await move.import('--subscribe');
+      expect(await move.import('--subscribe')).toContain('Copying public.visits again');
       await move.import('--cut-over');
       await move.expectMoved();
     });
@@ -93,38 +99,33 @@ export function safety(site: Site): void {
     { way: 'subscription', version: 17, first: ['--subscribe'], last: '--cut-over' },
   ] as const;
   for (const { way, version, first, last } of ways) {
-    describe(`an import by ${way}`, () => {
-      site.it("runs no owner's function as a superuser", version, `watched_${way}`, async (move) => {
-        await move.asOldOwner(watched(way));
-        await move.import(...first);
+    // one import shows both, because each takes a minute
+    const title = `an import by ${way} runs no owner's function as a superuser, and shows the password in no process list, state or log`;
+    site.it(title, version, `watched_${way}`, async (move) => {
+      await move.asOldOwner(small + watched(way));
+      const seen = new Set<string>();
+      const sampling = setInterval(() => {
+        for (const line of commandLines()) seen.add(line);
+      }, 25);
+      try {
+        const { status, output } = await move.held(first, async () => expectNotStored(move));
+        expect(status, output).toBe(0);
         if (last !== undefined) {
           await move.asOldOwner('insert into guarded values (3); refresh materialized view summary');
           await move.import(last);
         }
-        for (const log of [await site.logs(), await move.old.log()]) {
-          const runs = log.match(new RegExp(`LOG: +${way} ran as .*`, 'g'))?.map((line) => line.split(' as ')[1]);
-          expect([...new Set(runs)]).toEqual(['another role']);
-        }
-        await move.expectMoved();
-      });
-
-      site.it('shows the password in no process list, state or log', version, `secret_${way}`, async (move) => {
-        await move.asOldOwner(small);
-        const seen = new Set<string>();
-        const sampling = setInterval(() => {
-          for (const line of commandLines()) seen.add(line);
-        }, 25);
-        try {
-          const { status, output } = await move.held(first, async () => expectNotStored(move));
-          expect(status, output).toBe(0);
-          if (last !== undefined) await move.import(last);
-        } finally {
-          clearInterval(sampling);
-        }
-        expect([...seen].filter((line) => /^\S*pg_dump\0/.test(line))).not.toEqual([]);
-        expect([...seen].filter((line) => line.includes(move.old.secret))).toEqual([]);
-        await expectNotStored(move);
-      });
+      } finally {
+        clearInterval(sampling);
+      }
+      expect.soft([...seen].filter((line) => /^\S*pg_dump\0/.test(line))).not.toEqual([]);
+      expect.soft([...seen].filter((line) => line.includes(move.old.secret))).toEqual([]);
+      await expectNotStored(move);
+      for (const log of [await site.logs(), await move.old.log()]) {
+        const runs = log.match(new RegExp(`LOG: +${way} ran as .*`, 'g'))?.map((line) => line.split(' as ')[1]);
+        expect.soft([...new Set(runs)]).toEqual(['another role']);
+      }
+      // last, because this check reads the table as the superuser
+      await move.expectMoved();
     });
   }
 }
@@ -153,8 +154,8 @@ async function expectNotStored({ site, old }: Move): Promise<void> {
     logs: await site.logs(),
     oldLog: await old.log(),
   };
-  expect(Object.entries(texts).flatMap(([place, text]) => (text.includes(old.secret) ? place : []))).toEqual([]);
+  expect.soft(Object.entries(texts).flatMap(([place, text]) => (text.includes(old.secret) ? place : []))).toEqual([]);
   // grep reads the secret from its input, or the test would put it into the process list itself
   const grep = ['--recursive', '--files-with-matches', '--devices=skip', '--fixed-strings', '--file=-', '.'];
-  expect(await project.run('grep', grep, { input: old.secret })).toMatchObject({ status: 1, output: '' });
+  expect.soft(await project.run('grep', grep, { input: old.secret })).toMatchObject({ status: 1, output: '' });
 }

@@ -6,7 +6,7 @@ import { eventually, wide } from '../../support/eventually.js';
 import { ensureImageWithPackages, packages } from '../../support/extended-database.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { docker, mustRun } from '../../support/shell.js';
-import { Move } from './move.js';
+import { importDeadline, Move } from './move.js';
 import { OldServer, quietly, rolePassword } from './old-server.js';
 
 /** A version of conda-forge's build, or Debian's PostgreSQL 17 with the cluster's extensions. */
@@ -20,6 +20,8 @@ export class Site {
   project!: ClusterProject;
   readonly #databases: string[] = [];
   readonly #oldServers = new Map<OldKind, Promise<OldServer>>();
+  readonly #addedRoles: object = {};
+  readonly #addedProperties: Record<string, object> = {};
   #primary: string | undefined;
 
   /** Call it once, at the top of a test file. */
@@ -39,12 +41,16 @@ export class Site {
   /** Declares `database`, and adds a case that begins with an empty database of that name on the old server. */
   it(title: string, kind: OldKind, database: string, test: (move: Move) => Promise<void>): void {
     this.#databases.push(database);
-    it(title, async ({ onTestFinished }) => {
+    it(title, { timeout: 2 * importDeadline }, async ({ onTestFinished }) => {
       this.#primary = undefined;
       const old = await this.old(kind);
       await old.sql('postgres', `create database ${database} owner shop`);
       const move = new Move(this, old, database);
-      onTestFinished(async ({ task }) => move.close(task.result?.state === 'fail'), 5 * wide);
+      onTestFinished(async ({ task }) => {
+        // a failover may be the reason why the case has failed
+        this.#primary = undefined;
+        await move.close(task.result?.state === 'fail');
+      }, 5 * wide);
       await test(move);
     });
   }
@@ -56,22 +62,24 @@ export class Site {
     return server;
   }
 
-  /** Deploys the declaration with more roles, or with more properties of some databases. */
+  /** Deploys the declaration with more roles, or with more properties of some databases. Later deploys keep them. */
   async deploy(roles: object = {}, databases: Readonly<Record<string, object>> = {}): Promise<void> {
-    this.project.configure(this.#context(roles, databases));
+    Object.assign(this.#addedRoles, roles);
+    Object.assign(this.#addedProperties, databases);
+    this.project.configure(this.#context());
     await this.project.mustStart({}, { deadline: 10 * wide });
   }
 
   /** Runs a script as the superuser on the primary. */
   async sql(database: string, input: string): Promise<string> {
     const psql = ['exec', '--interactive', await this.#primaryContainer(), 'psql', ...quietly, database];
-    return (await mustRun('docker', psql, { input })).stdout.trimEnd();
+    return (await mustRun('docker', psql, { input, deadline: importDeadline + wide })).stdout.trimEnd();
   }
 
   /** Waits inside the primary, which notices a short moment that a poll from outside would miss. */
   async until(condition: string, database = 'postgres'): Promise<void> {
     const loop = `while not coalesce((${condition}), false) loop perform pg_sleep(0.02), pg_stat_clear_snapshot(); end loop`;
-    await this.sql(database, `set statement_timeout = ${3 * wide}; do $wait$ begin ${loop}; end $wait$`);
+    await this.sql(database, `set statement_timeout = ${importDeadline}; do $wait$ begin ${loop}; end $wait$`);
   }
 
   /** Kills the primary, and returns when it follows its successor. */
@@ -80,8 +88,11 @@ export class Site {
     const killed = await this.#primaryContainer();
     await docker('kill', killed);
     const primary = async () => project.primary().catch(() => undefined);
-    this.#primary = await eventually('a new primary', primary, Boolean, wide);
-    await docker('start', killed);
+    try {
+      this.#primary = await eventually('a new primary', primary, Boolean, 2 * wide);
+    } finally {
+      await docker('start', killed);
+    }
     await this.until("select count(*) = 2 from pg_stat_replication where state = 'streaming'");
   }
 
@@ -108,8 +119,8 @@ export class Site {
     return this.project.container(this.#primary);
   }
 
-  #context(roles: object = {}, databases: Readonly<Record<string, object>> = {}): Context {
-    const names = this.#databases;
+  #context(): Context {
+    const [names, roles, databases] = [this.#databases, this.#addedRoles, this.#addedProperties];
     return {
       roles: { shop: {}, web: { readWrite: ['shop'] }, analyst: { readOnly: names.filter(hasReader) }, ...roles },
       databases: Object.fromEntries(names.map((name) => [name, { owner: 'shop', ...databases[name] }])),
