@@ -45,7 +45,10 @@ const sequence = z.object({
   value: integer.nullable(),
 });
 
-/** The modes are those that conflict with the lock of pg_sequence_last_value(). One that is only awaited blocks it too. */
+/**
+ * The modes are those that conflict with the lock of pg_sequence_last_value(). One that is only awaited blocks it too.
+ * Without its own bound on c.oid, each batch would read pg_class from its beginning.
+ */
 const sequencesAfter = `
   with locked as materialized (
     select relation from pg_locks
@@ -54,7 +57,7 @@ const sequencesAfter = `
   ), next as materialized (
     select s.*, ${nameOf('c')} as name, seqrelid in (table locked) as is_locked
       from pg_sequence s join pg_class c on c.oid = seqrelid
-     where seqrelid > $1::oid and relpersistence <> 't' order by seqrelid limit ${batch}
+     where seqrelid > $1::oid and c.oid > $1::oid and relpersistence <> 't' order by seqrelid limit ${batch}
   )
   select seqrelid::text as source, name, seqmin::text as min, seqmax::text as max, seqcycle as cycles, seqincrement < 0 as descends,
          is_locked as "isLocked", case when not is_locked then pg_sequence_last_value(seqrelid)::text end as value
