@@ -2,7 +2,7 @@
 import { runInNewContext } from 'node:vm';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { logsOf } from '../../support/docker-objects.js';
-import { eventually } from '../../support/eventually.js';
+import { eventually, wide } from '../../support/eventually.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { ensureCompanionImage } from '../../support/image.js';
 import { OwnApp } from '../../support/own-app.js';
@@ -50,7 +50,8 @@ beforeAll(async () => {
     backup: { schedule: 'never' },
     pooler: { port, sessionPort: port + 2, connections: 2 },
     exporter: { port: port + 3 },
-    postgresSettings: { max_standby_streaming_delay: '1s' },
+    // adding three servers keeps all cores busy, and the tests count on the primary staying the same
+    postgresSettings: { max_standby_streaming_delay: '1s', 'pgraft.election_timeout': '5s' },
   };
   shop = new Shop(app, props);
   app.declare(app.prefix, props);
@@ -161,23 +162,21 @@ describe(analysis, () => {
     const long = 'select pg_sleep(600) from orders';
     const atPool = shop.askAt(await shop.url('--role', 'analyst', '--read-only', '--pooler'), long).catch(String);
     const atReplica = shop.askAt(url, long).catch(String);
-    const sleeping = "select count(*) from pg_stat_activity where wait_event = 'PgSleep'";
+    // a server's own upkeep may sleep too, in another database
+    const sleepers = "pg_stat_activity where wait_event = 'PgSleep' and datname = 'shop'";
     const onStandbys = async () =>
-      Promise.all([1, 2, 3].map(async (id) => app.sqlOn(`${app.prefix}-replica${id}`, sleeping)));
-    await eventually(
-      'both queries',
-      onStandbys,
-      (counts) => counts.filter((one) => one === '1').length === 2,
-      deadline,
-    );
+      Promise.all(
+        [1, 2, 3].map(async (id) => app.sqlOn(`${app.prefix}-replica${id}`, `select count(*) from ${sleepers}`)),
+      );
+    await eventually('both queries', onStandbys, (counts) => counts.filter((one) => one === '1').length === 2, wide);
 
     await shop.ask('alter table orders add note text');
     expect(await atPool).toContain('canceling statement due to conflict with recovery');
     const replica = `${app.prefix}-replica3`;
     const held = "select count(*) from pg_locks where not granted and waitstart < now() - interval '3 s'";
     const isHeld = async () => app.sqlOn(replica, held);
-    await eventually('the replay to wait past the limit of the voters', isHeld, (count) => count === '1', deadline);
-    await app.sqlOn(replica, "select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'PgSleep'");
+    await eventually('the replay to wait past the limit of the voters', isHeld, (count) => count === '1', wide);
+    await app.sqlOn(replica, `select pg_cancel_backend(pid) from ${sleepers}`);
     expect(await atReplica).toContain('due to user request');
   });
 });

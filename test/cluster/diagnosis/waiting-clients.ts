@@ -61,7 +61,7 @@ export function waitingClients(shared: () => Shop): void {
       const rotated = shop.app.command(['rotate-password', 'staging']);
       const long = "select count(*) from pg_locks where not granted and waitstart < now() - interval '2 s'";
       const count = async () => shop.app.sql(long);
-      await eventually('the command to wait', count, (waiting) => waiting === '1', wide);
+      await eventually('the command to wait', count, (waiting) => waiting === '1', 3 * wide);
       await holder.query('rollback');
       const { status, output } = await rotated;
       expect(status, output).toBe(0);
