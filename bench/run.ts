@@ -18,7 +18,7 @@ const command = new Command('bench')
   .option('--pictures <directory>', 'of patroni and timeline: where to write the picture (default: .pgraft)')
   .option(
     '--size <factor>',
-    'of loads, release, bucket and import: a factor on the data and the work (default: 1)',
+    'of loads, release, bucket, import and diagnose: a factor on the data and the work (default: 1)',
     size,
   )
   .option('--json', 'print JSON with every value, not a table')

@@ -4,10 +4,13 @@ import { superuserPassword } from '../../scripts/catalog/session.js';
 import type { Diagnosis } from '../../scripts/diagnose/diagnosis.js';
 import { FaultCluster } from '../../test/faults/fault-cluster.js';
 import { openCheckout } from '../../test/faults/verification/run-verify.js';
-import { eventually } from '../../test/support/eventually.js';
+import { whole } from '../../test/faults/verify.js';
+import { wide } from '../../test/support/eventually.js';
+import { everyStandbyReplayed } from '../../test/support/missing-rows.js';
 import { deadline } from '../bulk.js';
 import { chooseCases } from '../choose.js';
 import { repeat, type Benchmark, type Series } from '../kit.js';
+import { figure } from '../table.js';
 
 const cases = [
   { name: 'tables', databases: 1, tables: 10_000 },
@@ -35,10 +38,28 @@ export const diagnose: Benchmark = {
       const tables = isOfTables ? Math.ceil(one.tables * size) : one.tables;
       const cluster = await FaultCluster.form(3, {
         dockerOptions: ['--env', 'PGRAFT_PRELOAD_LIBRARIES=pg_stat_statements'],
+        // the creation of the tables keeps all cores busy, and a failover would end it
+        settings: "pgraft.election_timeout = '5s'",
       });
       const scripts = openCheckout(cluster);
+      const what = `${databases * tables} tables in ${databases === 1 ? 'one database' : `${databases} databases`}`;
+      /** Prints its figures at once, because an interrupted benchmark has no table. */
+      const measureOnce = async (title: string, indexes: number) => {
+        signal.throwIfAborted();
+        const { stdout, output, milliseconds } = await scripts.npm('diagnose', '--json');
+        if (stdout === '') throw new Error(`npm run diagnose has failed:\n${output}`);
+        const { unusedIndexes, unchecked } = JSON.parse(stdout) as Diagnosis;
+        const seconds = milliseconds / 1000;
+        console.error(`  ${title}: ${figure(seconds)} s, ${unusedIndexes.length} of ${indexes} unused indexes`);
+        for (const check of unchecked) console.error(`    not checked: ${JSON.stringify(check)}`);
+        return { seconds, gaps: Math.abs(indexes - unusedIndexes.length) + unchecked.length };
+      };
       try {
-        const { endpoint } = await cluster.primary();
+        await whole(cluster, 5 * wide, 1_000);
+        // the launcher may have to build dist/ first, which is not to count
+        await measureOnce('the empty cluster', 0);
+        const primary = await cluster.primary();
+        const { endpoint } = primary;
         for (let number = 1; number <= databases; number += 1) {
           signal.throwIfAborted();
           await scripts.live.sql?.query(endpoint, `create database shop${number}`, { deadline });
@@ -47,17 +68,9 @@ export const diagnose: Benchmark = {
             sql.close();
           });
         }
-        const measureOnce = async () => {
-          signal.throwIfAborted();
-          const { stdout, output, milliseconds } = await scripts.npm('diagnose', '--json');
-          if (stdout === '') throw new Error(`npm run diagnose has failed:\n${output}`);
-          const { unusedIndexes, unchecked } = JSON.parse(stdout) as Diagnosis;
-          return { seconds: milliseconds / 1000, missed: databases * tables - unusedIndexes.length, unchecked };
-        };
-        await eventually('the standbys to have all databases', measureOnce, ({ missed }) => missed === 0, deadline);
-        const results = await repeat(runs, measureOnce);
-        const what = `${databases * tables} tables in ${databases === 1 ? 'one database' : `${databases} databases`}`;
-        const gaps = results.map(({ missed, unchecked }) => missed + unchecked.length);
+        await everyStandbyReplayed(primary, cluster.others(primary), 10 * wide);
+        const results = await repeat(runs, async () => measureOnce(what, databases * tables));
+        const gaps = results.map((result) => result.gaps);
         series.push(
           { what: `${what}: time`, unit: 's', limit: 10, values: results.map(({ seconds }) => seconds) },
           { what: `${what}: indexes and checks that it has missed`, unit: 'count', limit: 0, values: gaps },

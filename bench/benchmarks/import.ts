@@ -2,16 +2,18 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSecrets } from '../../scripts/state/secrets.js';
-import { OldServer, rolePassword } from '../../test/cluster/moving/old-server.js';
+import { OldServer, quietly, rolePassword } from '../../test/cluster/moving/old-server.js';
 import { ClusterProject } from '../../test/support/cluster-project.js';
-import { eventually } from '../../test/support/eventually.js';
+import { eventually, wide } from '../../test/support/eventually.js';
 import { ensureImage } from '../../test/support/image.js';
 import { docker, mustRun, type RunOptions } from '../../test/support/shell.js';
-import { deadline, noteRun, type Size } from '../bulk.js';
+import { deadline } from '../bulk.js';
 import { chooseCases } from '../choose.js';
-import { inTurns, type Benchmark, type Series } from '../kit.js';
+import { inTurns, type Benchmark, type Series, type Tools } from '../kit.js';
 import { printPeakMemory, sampleMemory } from '../memory.js';
+import { figure } from '../table.js';
 
+/** The small size has no limit and runs once, because it is only there to compare the memory and the pause. */
 const sizes = [
   { name: '100MB', megabytes: 100, limit: undefined },
   { name: '2GB', megabytes: 2048, limit: { median: 1.1 } },
@@ -19,15 +21,36 @@ const sizes = [
 const jobs = '2';
 const tables = ['a', 'b', 'c', 'd'];
 /** With both indexes. */
-const rowsPerMegabyte = 3700;
+const rowsPerMegabyte = 3850;
+
+const context = {
+  roles: { shop: {} },
+  databases: { shop: { owner: 'shop' } },
+  backup: false,
+  // the copies keep all cores busy, and a failover would end the benchmark
+  postgresSettings: { 'pgraft.election_timeout': '5s' },
+};
 
 interface Sides {
   readonly project: ClusterProject;
   readonly old: OldServer;
 }
 
-/** Seconds, but for the memory. */
-type Figures = Partial<Record<'bare' | 'copy' | 'whole' | 'memory' | 'pause', number>>;
+const labels = {
+  size: { what: 'size of the database', unit: 'MB' },
+  bare: { what: 'pg_dump and pg_restore', unit: 's' },
+  copy: { what: 'copy of the import', unit: 's' },
+  copyRatio: { what: 'copy over bare', unit: '×' },
+  whole: { what: 'whole import, with checks, ANALYZE and comparison', unit: 's' },
+  wholeRatio: { what: 'whole over bare', unit: '×' },
+  bareMemory: { what: 'peak memory of pg_dump and pg_restore', unit: 'MB' },
+  memory: { what: 'peak memory of the import', unit: 'MB' },
+  pause: { what: 'pause of the cut-over', unit: 's' },
+} as const;
+
+type Key = keyof typeof labels;
+type Figures = Partial<Record<Key, number>>;
+const keys = Object.keys(labels) as Key[];
 
 export const importing: Benchmark = {
   name: 'import',
@@ -35,8 +58,8 @@ export const importing: Benchmark = {
   runs: 3,
   cases: sizes.map(({ name }) => name),
   heeds: ['size'],
-  async measure({ runs, only, size: factor = 1, signal }) {
-    const project = await ClusterProject.open({ roles: { shop: {} }, databases: { shop: { owner: 'shop' } } });
+  async measure(tools) {
+    const project = await ClusterProject.open(context);
     let old: OldServer | undefined;
     try {
       await project.mustStart({}, { deadline });
@@ -44,18 +67,8 @@ export const importing: Benchmark = {
       old = await OldServer.start({ ...place, image: ensureImage() });
       await old.sql('postgres', `create role shop login password '${rolePassword}'`);
       const series: Series[] = [];
-      for (const size of chooseCases(sizes, only)) {
-        const megabytes = await fill(old, size.megabytes * factor);
-        const results: Figures[] = [];
-        for (const { run, side } of inTurns([bare, byDump, cutOver], runs)) {
-          signal.throwIfAborted();
-          await reset({ project, old });
-          const figures = await side({ project, old });
-          noteRun(size, run, side.name, figures.bare ?? figures.whole ?? figures.pause ?? NaN);
-          results.push(figures);
-        }
-        series.push(...seriesOf(size, megabytes, results));
-      }
+      for (const size of chooseCases(sizes, tools.only))
+        series.push(...(await measureSize({ project, old }, size, tools)));
       return series;
     } finally {
       await old?.remove();
@@ -64,109 +77,147 @@ export const importing: Benchmark = {
   },
 };
 
-function seriesOf(size: Size & Pick<Series, 'limit'>, megabytes: number, results: readonly Figures[]): Series[] {
-  const of = (key: keyof Figures) => results.flatMap((figures) => figures[key] ?? []);
-  const overBare = (key: keyof Figures) => of(key).map((seconds, run) => seconds / (of('bare')[run] ?? NaN));
-  const rows: Series[] = [
-    { what: 'size of the database', unit: 'MB', values: [megabytes] },
-    { what: 'pg_dump and pg_restore', unit: 's', values: of('bare') },
-    { what: 'copy of the import', unit: 's', values: of('copy') },
-    { what: 'copy over bare', unit: '×', values: overBare('copy'), ...(size.limit && { limit: size.limit }) },
-    { what: 'whole import', unit: 's', values: of('whole') },
-    { what: 'whole over bare', unit: '×', values: overBare('whole') },
-    { what: 'peak memory of the import', unit: 'MB', values: of('memory') },
-    { what: 'pause of the cut-over', unit: 's', values: of('pause') },
-  ];
-  return rows.map((row) => ({ ...row, what: `${size.name}: ${row.what}` }));
+async function measureSize(
+  sides: Sides,
+  { name, megabytes, limit }: (typeof sizes)[number],
+  { runs, size: factor = 1, signal }: Tools,
+): Promise<Series[]> {
+  const results: Figures[] = [];
+  const valuesOf = (key: Key) => results.flatMap((figures) => figures[key] ?? []);
+  // the table comes at the very end, and an interrupted benchmark has none
+  const record = (figures: Figures) => {
+    results.push(figures);
+    for (const key of keys) {
+      const [value, { what, unit }] = [figures[key], labels[key]];
+      if (value !== undefined)
+        console.error(`  ${name}, run ${valuesOf(key).length}: ${what}: ${figure(value)} ${unit}`);
+    }
+  };
+  const take = async (side: (sides: Sides) => Promise<Figures>) => {
+    signal.throwIfAborted();
+    await reset(sides);
+    record(await side(sides));
+  };
+  record({ size: await fill(sides.old, megabytes * factor) });
+  for (const { run, side } of inTurns([bare, byDump], limit === undefined ? 1 : runs)) {
+    await take(side);
+    const [baseline, copy, whole] = (['bare', 'copy', 'whole'] as const).map((key) => valuesOf(key)[run - 1]);
+    if (baseline !== undefined && copy !== undefined && whole !== undefined)
+      record({ copyRatio: copy / baseline, wholeRatio: whole / baseline });
+  }
+  // once and last, because the subscription's first copy takes longer than both other sides
+  await take(cutOver);
+  return keys.map((key) => ({
+    what: `${name}: ${labels[key].what}`,
+    unit: labels[key].unit,
+    values: valuesOf(key),
+    ...(key === 'copyRatio' && limit && { limit }),
+  }));
 }
 
 /** @returns the megabytes that the database has */
 async function fill(old: OldServer, megabytes: number): Promise<number> {
   await old.sql('postgres', 'drop database if exists shop with (force); create database shop owner shop');
   const rows = Math.round((megabytes * rowsPerMegabyte) / tables.length);
-  const script = tables.map(
-    (name) => `
+  const createTable = async (name: string) => {
+    const input = `
       create table ${name} as
         select i as id, md5(i::text)::uuid as token, now() - i * interval '1 s' as at, (i % 10000 / 100.0)::numeric(8, 2) as price,
                md5('a' || i) || md5('b' || i) || repeat(' filler', 12) as note
           from generate_series(1::bigint, ${rows}) i;
+      vacuum (freeze, analyze) ${name};
       alter table ${name} add primary key (id);
-      create index on ${name} (token);
-      vacuum freeze analyze ${name};`,
+      create index on ${name} (token)`;
+    await old.mustRun(['psql', ...quietly], 'shop', 'shop', { input, deadline });
+  };
+  await Promise.all(tables.map(createTable));
+  await old.sql(
+    'shop',
+    'create table writes (id serial primary key, at timestamptz default clock_timestamp())',
+    'shop',
   );
-  const input = `${script.join('')} create table writes (id serial primary key, at timestamptz default clock_timestamp())`;
-  await old.mustRun(['psql', '-Xq', '-v', 'ON_ERROR_STOP=1'], 'shop', 'shop', { input, deadline });
   return Number(await old.sql('shop', "select pg_database_size('shop') / 1024 ^ 2"));
 }
 
 /** An open database on the old server, and an empty one in a cluster that has nothing left to write. */
 async function reset({ project, old }: Sides): Promise<void> {
   await old.sql('postgres', 'alter database shop connection limit -1; alter database shop reset all; checkpoint');
-  const psql = async (name: string, text: string) =>
-    (await mustRun('docker', ['exec', project.container(name), 'psql', '-XAtc', text, 'postgres'], { deadline }))
+  const primary = project.container(await project.primary());
+  const psql = async (input: string) =>
+    (await mustRun('docker', ['exec', '--interactive', primary, 'psql', ...quietly, 'shop'], { input, deadline }))
       .stdout;
-  const primary = await project.primary();
-  await psql(primary, 'drop database shop with (force)');
-  await project.mustStart({}, { deadline });
-  await psql(primary, 'checkpoint');
+  await psql(`drop table if exists ${tables.join(', ')}, writes; checkpoint`);
   const replayed = 'select count(*) from pg_stat_replication where pg_current_wal_lsn() - replay_lsn < 1e6';
   await eventually(
     'the standbys',
-    async () => Number(await psql(primary, replayed)),
+    async () => Number(await psql(replayed)),
     (count) => count === 2,
-    deadline,
+    10 * wide,
   );
-  await docker('exec', project.container(primary), 'sync');
+  await docker('exec', primary, 'sync');
+}
+
+/** Runs its arguments, and then prints the peak memory in kB. Both sides run in it, because the sampling takes time too. */
+const sampled = `
+  "$@" <&0 &
+  command=$!
+  ${sampleMemory(`for pid in $command $(pgrep -x 'pg_dump|pg_restore|psql'); do cat /proc/$pid/smaps_rollup; done`)}
+  wait $command; status=$?
+  kill $!
+  ${printPeakMemory}
+  exit $status`;
+
+/** @returns `memory` in megabytes @throws Error when the command fails */
+async function runSampled(project: ClusterProject, command: readonly string[], options: RunOptions) {
+  const ended = await project.run('bash', ['-c', sampled, 'bash', ...command], { ...options, deadline });
+  if (ended.status !== 0) throw new Error(`${command.join(' ')} has failed:\n${ended.output}`);
+  const lines = ended.stdout.trim().split('\n');
+  const memory = Number(lines.pop()) / 1024;
+  return { lastLine: lines.at(-1), seconds: ended.milliseconds / 1000, memory };
 }
 
 async function bare({ project, old }: Sides): Promise<Figures> {
   const target = `host=${project.container(await project.primary())} user=postgres dbname=shop`;
+  // the options of the import's own dump. The default, gzip, would make this side much slower
+  const options = `--format directory --jobs ${jobs} --compress lz4 --no-sync`;
   const script = `read -r old; read -r new
     began=\${EPOCHREALTIME/./}
-    PGPASSWORD=$old pg_dump --format directory --jobs ${jobs} --file /dump/shop ${old.url('shop')}
+    PGPASSWORD=$old pg_dump ${options} --file /dump/shop ${old.url('shop')}
     PGPASSWORD=$new pg_restore --exit-on-error --jobs ${jobs} --dbname '${target}' /dump/shop
     echo $((\${EPOCHREALTIME/./} - began))`;
   const place = ['--network', `${project.prefix}-network`, '--no-healthcheck', '--user', 'root', '--volume', '/dump'];
   const args = ['run', '--rm', '--interactive', ...place, '--entrypoint', 'bash', ensureImage(), '-ec', script];
   const input = `${old.password}\n${readSecrets(project.file('secrets.json'))?.superuser_password ?? ''}\n`;
-  return { bare: Number((await mustRun('docker', args, { input, deadline })).stdout) / 1e6 };
+  const { lastLine, memory } = await runSampled(project, ['docker', ...args], { input });
+  return { bare: Number(lastLine) / 1e6, bareMemory: memory };
 }
 
-/** The import runs in a shell that also samples the memory, and that prints the microseconds and the peak in kB. */
-const measured = `
-  began=\${EPOCHREALTIME/./}
-  node scripts/run.mjs import "$@" &
-  command=$!
-  ${sampleMemory(`for pid in $command $(pgrep -x 'pg_dump|pg_restore|psql'); do cat /proc/$pid/smaps_rollup; done`)}
-  wait $command; status=$?
-  echo $((\${EPOCHREALTIME/./} - began))
-  kill $!
-  ${printPeakMemory}
-  exit $status`;
-
-async function runImport({ project, old }: Sides, flags: readonly string[], printed?: RunOptions['printed']) {
-  const args = ['-c', measured, 'bash', old.url('shop'), '--yes', '--jobs', jobs, ...flags];
-  const env = { PGPASSWORD: old.password };
-  const { status, stdout, output } = await project.run('bash', args, { env, printed, deadline });
-  if (status !== 0) throw new Error(`the import has failed:\n${output}`);
-  const [microseconds = NaN, kilobytes = NaN] = stdout.trim().split('\n').slice(-2).map(Number);
-  return { whole: microseconds / 1e6, memory: kilobytes / 1024 };
+/** Prints the import's steps as they end. @returns also when each has ended, in seconds */
+async function runImport({ project, old }: Sides, ...flags: string[]) {
+  const steps: { text: string; at: number }[] = [];
+  const printed = (output: string) => {
+    for (const text of output.split('\n').filter((line) => line.startsWith('✓'))) {
+      steps.push({ text, at: performance.now() / 1000 });
+      console.error(`    ${text}`);
+    }
+  };
+  const command = ['node', 'scripts/run.mjs', 'import', old.url('shop'), '--yes', '--jobs', jobs, ...flags];
+  return { ...(await runSampled(project, command, { env: { PGPASSWORD: old.password }, printed })), steps };
 }
 
 async function byDump(sides: Sides): Promise<Figures> {
-  const lines: { text: string; at: number }[] = [];
-  const figures = await runImport(sides, [], (text) => lines.push({ text, at: performance.now() / 1000 }));
-  const endOf = (step: RegExp) => {
-    const line = lines.find(({ text }) => step.test(text));
-    if (line === undefined) throw new Error(`the import has printed no step that matches ${String(step)}`);
-    return line.at;
+  const { seconds, memory, steps } = await runImport(sides);
+  const endOf = (title: string) => {
+    const step = steps.find(({ text }) => text.includes(title));
+    if (step === undefined) throw new Error(`the import has printed no step "${title}"`);
+    return step.at;
   };
-  return { ...figures, copy: endOf(/✓ the database is loaded/) - endOf(/✓ .*locked out/) };
+  return { copy: endOf('the database is loaded') - endOf('the clients are locked out'), whole: seconds, memory };
 }
 
 async function cutOver(sides: Sides): Promise<Figures> {
   const { project, old } = sides;
-  await runImport(sides, ['--subscribe']);
+  await runImport(sides, '--subscribe');
   const script = join(project.directory, 'write.sql');
   writeFileSync(script, 'insert into writes default values');
   const pgbench = ['pgbench', '--no-vacuum', '--rate=20', `--time=${deadline / 1000}`, `--file=${script}`];
@@ -176,9 +227,9 @@ async function cutOver(sides: Sides): Promise<Figures> {
     'a write',
     async () => old.sql('shop', isWriting),
     (answer) => answer === 't',
-    deadline,
+    wide,
   );
-  await runImport(sides, ['--cut-over']);
+  await runImport(sides, '--cut-over');
   const ended = Date.now() / 1000;
   await writing;
   return {
