@@ -78,7 +78,7 @@ export async function checkSubscription(
   const problems = [
     ...oldProblems(old, cluster.copiers),
     ...clusterProblems({ ...cluster, background: { ...cluster.background, used } }),
-    ...tableProblems(tables),
+    ...tableProblems(tables, run.asSuperuser),
     ...(await reachProblems(run, servers, old)),
   ];
   return { problems, keyless: tables.filter(isKeyless).map(({ name }) => name) };

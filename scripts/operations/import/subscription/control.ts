@@ -3,7 +3,8 @@
  * transactions, so a killed command leaves nothing that the next one could misread.
  *
  * The subscription belongs to the superuser, and keeps the default by which its workers write to each table as that
- * table's owner. So no code of an owner runs as the superuser.
+ * table's owner. So no code of an owner runs as the superuser. tableProblems() refuses the tables for which that
+ * would not hold.
  */
 import { runSql, type Session } from '../../../access/programs.js';
 import { escapeLiteral as literal } from '../../../access/sql.js';

@@ -19,7 +19,7 @@ export const dropPublicationSql = (run: Import) => `drop publication if exists $
 export async function publishTables(run: Import, progress: (line: string) => void): Promise<string[]> {
   const name = subscriptionName(run);
   const tables = await readTables(run);
-  const problems = tableProblems(tables);
+  const problems = tableProblems(tables, run.asSuperuser);
   if (problems.length > 0) throw new UserError(problems.join('\n'));
   // one at a time, so that no table is closed to the application while the lock of the next one is awaited
   for (const table of tables.filter(isKeyless)) {

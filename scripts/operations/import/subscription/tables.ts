@@ -2,6 +2,7 @@
 import { readRows } from '../../../access/programs.js';
 import { terminalLine } from '../../../lib/terminal-text.js';
 import { someOf } from '../../../preflight/findings.js';
+import { isUsers } from '../../backups/database/contents.js';
 import type { Import, OldChange } from '../types.js';
 import { moveByDump, subscriptionName } from './names.js';
 
@@ -18,6 +19,11 @@ export interface OldTable {
   readonly generatedBlocksFull: boolean;
   /** Of a table without a key: a column whose type has no equality, with that type. */
   readonly incomparable: string | null;
+  /**
+   * Of a table without a key: an index that calls a user's function. The subscription's worker looks through the indexes
+   * of such a table before it becomes the table's owner, and evaluates the constant parts of their expressions then.
+   */
+  readonly indexWithCode: string | null;
   readonly isHashedByEnum: boolean;
   readonly isPublished: boolean;
 }
@@ -54,6 +60,11 @@ const tablesSql = (publication: string) => `
          (select min(format('%I (%s)', attname, format_type(atttypid, atttypmod))) from pg_attribute
            where columns is null and attrelid = c.oid and attnum > 0 and attgenerated = ''
              and atttypid in (select whole from incomparable)) as incomparable,
+         (select min(indexrelid::regclass::text) from pg_index
+            join pg_depend d on (d.classid, d.objid) = (c.tableoid, indexrelid)
+            left join pg_operator o on (o.tableoid, o.oid) = (d.refclassid, d.refobjid)
+            join pg_proc f on f.oid = case when d.refclassid = 'pg_proc'::regclass then d.refobjid else o.oprcode::oid end
+           where columns is null and indrelid = c.oid and ${isUsers('f')}) as "indexWithCode",
          relispartition and exists (
            select from pg_partition_ancestors(c.oid) join pg_partitioned_table on partrelid = relid
              join pg_opclass o on o.oid = any (partclass) where partstrat = 'h' and opcname = 'enum_ops') as "isHashedByEnum",
@@ -98,7 +109,7 @@ export function identityChange(table: OldTable): OldChange {
 }
 
 /** One sentence for each reason why tables cannot be subscribed to. */
-export function tableProblems(tables: readonly OldTable[]): string[] {
+export function tableProblems(tables: readonly OldTable[], asSuperuser = false): string[] {
   const about = (describe: (table: OldTable) => string | false, sentence: (list: string) => string) => {
     const found = tables.map(describe).filter((text) => text !== false);
     return found.length === 0 ? [] : [sentence(terminalLine(someOf(found)))];
@@ -111,6 +122,11 @@ export function tableProblems(tables: readonly OldTable[]): string[] {
       ({ name, incomparable }) => incomparable !== null && `${incomparable} of ${name}`,
       (list) =>
         `a subscription finds the rows of a table without a key by all their columns, but cannot compare the column ${list}; ${addKey}`,
+    ),
+    ...about(
+      ({ name, indexWithCode }) => !asSuperuser && indexWithCode !== null && `${indexWithCode} of ${name}`,
+      (list) =>
+        `for a table without a key, a subscription would run the functions of its indexes as the superuser, and an owner's function is in the index ${list}; ${addKey}`,
     ),
     ...about(
       ({ name, generatedInKey }) => generatedInKey !== null && `${generatedInKey} of ${name}`,

@@ -14,6 +14,7 @@ const table = (own: Partial<OldTable> = {}): OldTable => ({
   generatedInKey: null,
   generatedBlocksFull: false,
   incomparable: null,
+  indexWithCode: null,
   isHashedByEnum: false,
   isPublished: false,
   ...own,
@@ -66,6 +67,14 @@ describe('the problems of tables', () => {
     expect(tableProblems([table({ generatedBlocksFull: true, identity: 'nothing' })])).toEqual([]);
     expect(tableProblems([table({ generatedBlocksFull: true, key: null })])).toHaveLength(1);
     expect(tableProblems([table({ generatedBlocksFull: true, identity: 'full' })])).toHaveLength(1);
+  });
+
+  it("count an owner's function in an index of a table without a key, unless it may run as the superuser", () => {
+    const tables = [table({ key: null, indexWithCode: 'public.by_code' })];
+    expect(tableProblems(tables)).toEqual([
+      expect.stringContaining('index public.by_code of public.orders; give each'),
+    ]);
+    expect(tableProblems(tables, true)).toEqual([]);
   });
 
   it('send a generated key and partitions by the hash of an enum to the dump', () => {
