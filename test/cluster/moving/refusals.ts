@@ -23,7 +23,9 @@ export function refusals(site: Site): void {
 
     site.it('it refuses bad input', 17, 'refused', async (move) => {
       const { old, url } = move;
-      await move.asOldOwner(`${small} create table shapes (shape json)`);
+      await move.asOldOwner(`${small} create table shapes (shape json);
+        create function twice(int) returns int immutable language plpgsql as 'begin return 2 * $1; end';
+        create index by_owners_code on visits (twice(hits))`);
       await old.sql('postgres', "create database sorted template template0 locale 'C'");
       const expectUnchanged = await move.remember();
       const refuses = async (args: string[], reason: RegExp, env = {}) => {
@@ -38,7 +40,7 @@ export function refusals(site: Site): void {
       await refuses([old.url('sorted'), '--yes', '--database', 'refused'], /"locale": ?"C"/);
       await refuses([url], /--yes/);
       await refuses([url, '--yes', '--cut-over'], /--subscribe/);
-      await refuses([url, '--yes', '--subscribe'], /shapes/);
+      await refuses([url, '--yes', '--subscribe'], /shapes[^]*as the superuser.*by_owners_code/);
       await expectUnchanged();
 
       await move.inNew('create table precious as select 1');
