@@ -129,8 +129,8 @@ export class Site {
   async replaceFirstMachine(): Promise<void> {
     await Machine.cutPower([this.machine(1)]);
     this.machines = [...this.machines.slice(1), await this.install(4)];
-    this.reader.edit(/hosts: .*\n/, printed('guide/production', 'Replace a dead machine', 'ts'));
-    await this.reader.typeAndAgree(printed('guide/production', 'Replace a dead machine'));
+    this.reader.edit(/hosts: .*\n/, printed('guide/disaster-recovery', 'Replace a dead machine', 'ts'));
+    await this.reader.typeAndAgree(printed('guide/disaster-recovery', 'Replace a dead machine'));
     await this.expectWhole();
     for (const rules of await this.onEach(async (one) => one.run(`nft list table inet pgraft-${prefix}`)))
       expect(rules.match(/[\d.]+/g)).not.toContain(this.machine(1).address);

@@ -27,7 +27,8 @@ function commentScript(workflow: string): Script {
   return compileFunction(`return (async () => {${text}})()`, ['require', 'context', 'github']) as unknown as Script;
 }
 
-describe.each(['docs/plan-comment.yml', 'examples/deploy-from-ci/github.yml'])('%s', (path) => {
+describe('the comment of the example for GitHub', () => {
+  const path = 'examples/deploy-from-ci/github.yml';
   const comments: Comment[] = [];
   beforeEach(() => {
     comments.length = 0;
