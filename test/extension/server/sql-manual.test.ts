@@ -1,4 +1,4 @@
-/** Every example of docs/reference/sql.md, in its order, on three servers: the output is the one that is printed there. */
+/** Every example of docs/internals/sql.md, in its order, on three servers: the output is the one that is printed there. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { eventually } from '../../support/eventually.js';
 import { ServerGroup, type Server } from './server-group.js';
 
 const settled = 60_000;
-const manual = readFileSync(join(import.meta.dirname, '..', '..', '..', 'docs', 'reference', 'sql.md'), 'utf8');
+const manual = readFileSync(join(import.meta.dirname, '..', '..', '..', 'docs', 'internals', 'sql.md'), 'utf8');
 const pair = /```sql\n(.*?)```\n\n```text\n(.*?)```/gs;
 const examples = [...manual.matchAll(pair)].map(([, sql = '', output = '']) => ({ sql, output }));
 
@@ -17,7 +17,7 @@ const shape = (text: string) =>
     .split('\n')
     .map((line) => line.trim().replace(/\d+/g, '0').replace(/ +/g, ' ').replace(/-+/g, '-'));
 
-describe('docs/reference/sql.md', () => {
+describe('docs/internals/sql.md', () => {
   let group: ServerGroup;
 
   beforeAll(async () => {

@@ -96,7 +96,7 @@ describe('the selection', () => {
   });
 
   it('has the test that types a page, or names its suite', () => {
-    expect(select('docs/reference/sql.md').tests).toContain('extension/server/sql-manual.test.ts');
+    expect(select('docs/internals/sql.md').tests).toContain('extension/server/sql-manual.test.ts');
     expect(select('docs/guide/production.md').rows).toContain('machines');
     expect(select('docs/guide/move-in.md')).toMatchObject({ rows: ['lived-in'] });
   });
@@ -145,7 +145,7 @@ describe('the jobs of a pull request', () => {
   it('start no cluster for a page, unless a test types that page on a cluster', () => {
     const pages = files.filter((file) => file.endsWith('.md') && !/^(test|images)\//.test(file));
     const typed = {
-      'docs/reference/sql.md': ['code', 'extension'],
+      'docs/internals/sql.md': ['code', 'extension'],
     };
     const others = pages.filter((page) => !(page in typed));
     expect(others).toEqual(expect.arrayContaining(['README.md', 'CHANGELOG.md', 'docs/guide/team.md']));
