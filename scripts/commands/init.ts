@@ -1,5 +1,5 @@
 /** npx pgraft-cluster init: writes the files of a new app. It needs neither Docker nor Terraform. */
-import { commandName } from '../../base/commands.mjs';
+import { installedProgram } from '../../base/commands.mjs';
 import { initProject } from '../init/init-project.js';
 import type { Flags } from '../init/values.js';
 import { openCommand } from '../lib/command-line.js';
@@ -41,7 +41,8 @@ export const command = openCommand('init')
   .option('--ci <service>', 'also write the workflow for github or gitlab; it needs --hosts and --backend')
   .addHelpText(
     'after',
-    `\nExample: ${commandName('init', '--name', 'shop-db')}\nMore: docs/reference/commands.md#init`,
+    // not commandName(), whose form for a checkout would always be refused
+    `\nExample, in a directory where the package is installed: ${installedProgram} init --name shop-db\nMore: docs/reference/commands.md#init`,
   );
 
 export async function run(): Promise<number> {
