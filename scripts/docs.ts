@@ -20,7 +20,7 @@ new Command('docs')
   .parse();
 
 const commandsPage = 'docs/reference/commands.md';
-const packagePage = 'docs/reference/package.md';
+const constructPage = 'docs/reference/construct.md';
 const alerts = 'monitoring/alerts.yml';
 const read = (file: string) => readFileSync(join(projectDirectory, file), 'utf8');
 
@@ -28,7 +28,7 @@ const generated = {
   'docs/reference/settings.md': settingsPage,
   'constructs/setting-props.ts': propsSource,
   [commandsPage]: () => withModesTable(read(commandsPage)),
-  [packagePage]: () => withExportsList(read(packagePage), read('index.ts')),
+  [constructPage]: () => withExportsList(read(constructPage), read('index.ts')),
   [alerts]: () => withHealthLimits(read(alerts)),
   'images/server/node/lib/constants.sh': entryPointConstants,
 };

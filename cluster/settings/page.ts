@@ -41,7 +41,7 @@ export function settingsPage(): string {
     'The deploy then builds a new image, and replaces the servers. The example sets `cron.use_background_workers`, because pg_cron cannot connect without a password.',
     'Your list in `preloadLibraries` replaces the default list, so include `pg_stat_statements` if you want to keep it. A new cluster has that extension in the database `postgres`. If your cluster was created without the extension, create it in that database yourself.',
     "Debian's TimescaleDB is the Apache edition. It has hypertables, `time_bucket()` and `drop_chunks()`. It lacks compression, continuous aggregates, `time_bucket_gapfill()`, and all policies and jobs, including those for retention.",
-    'If Debian has no package for an extension, you can install the extension from [a `.deb` file](../guide/package-files.md).',
+    'If Debian has no package for an extension, you can install the extension from [a `.deb` file](../guide/images.md#an-extension-from-a-deb-file).',
     '## Settings of PostgreSQL',
     'In `postgresSettings`, you can set every setting of PostgreSQL that [the cluster does not manage](#settings-that-the-cluster-manages), and a few of those that it does. You may write a name in small or capital letters, but only once. If you change a setting that needs a restart, the deploy replaces the servers. For any other setting, [the servers only reload their configuration](deploys.md#settings-of-postgresql).',
     '`max_worker_processes` is 9 by default, and the cluster itself [needs four or five of these workers](deploys.md#room-for-background-workers). Raise the setting if you use pg_cron or TimescaleDB.',

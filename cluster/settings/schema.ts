@@ -272,7 +272,7 @@ const entries = {
     description:
       'A repository in your registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there. It builds and pushes only the images that the repository lacks',
     propDefault: 'each cluster builds its images',
-    see: '../guide/registry.md',
+    see: '../guide/images.md#images-from-your-registry',
   },
   postgresSettings: {
     variable: 'PGRAFT_POSTGRES_SETTINGS',
@@ -340,7 +340,7 @@ const entries = {
     form: asNames,
     description:
       'The addresses and CIDR ranges from which roles may log in. A role that has an `allowFrom` of its own uses that list instead',
-    see: '../guide/access.md',
+    see: '../guide/tls.md#access-by-address',
   },
   backup: {
     variable: 'PGRAFT_BACKUP',

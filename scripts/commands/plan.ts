@@ -50,7 +50,7 @@ export const command = openCommand('plan')
   .addHelpText(
     'after',
     `
-If the cluster is stopped or out of reach, the review says what it could not check. See docs/reference/plan.md.
+If the cluster is stopped or out of reach, the review says what it could not check. See docs/reference/deploys.md#the-review.
 
 Exit status: 0 no change, 2 changes, 3 Dangerous changes, 1 error.`,
   );

@@ -1,4 +1,4 @@
-/** Generates the list of exports in docs/reference/package.md. Pure. */
+/** Generates the list of exports in docs/reference/construct.md. Pure. */
 import { withGeneratedParagraph } from './generated-paragraph.js';
 
 const begin = '<!-- generated from index.ts -->';

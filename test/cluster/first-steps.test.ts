@@ -1,6 +1,6 @@
 /**
  * "First steps" of docs/guide/own-stack.md as typed, but for the cluster's name, size and ports: with each package manager,
- * on the newest Node.js, and from a git URL. Then the app of `cdktf init`, by docs/reference/package.md.
+ * on the newest Node.js, and from a git URL. Then the app of `cdktf init`, by docs/reference/construct.md.
  */
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -111,7 +111,7 @@ describe('the first steps deploy a healthy cluster, and destroy it,', () => {
 });
 
 it('the app of cdktf init is tested with jest, and deployed and destroyed by cdktf', async () => {
-  const block = (language?: string) => blockIn('reference/package.md', 'In an app of `cdktf init`', language);
+  const block = (language?: string) => blockIn('reference/construct.md', 'In an app of `cdktf init`', language);
   mkdirSync(inShop());
   const answers = '--local --project-name=shop --project-description=shop --enable-crash-reporting=false';
   await type(`npx --yes cdktf-cli@0.21.0 init --template=typescript ${answers}\n${block()}`);

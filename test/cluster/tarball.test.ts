@@ -62,7 +62,7 @@ it('has every page that its code, images and alerts name', () => {
 });
 
 it('has the manual and the changelog, with all that they link to', () => {
-  expect(files).toEqual(expect.arrayContaining(['CHANGELOG.md', 'docs/guide/start.md', 'docs/reference/package.md']));
+  expect(files).toEqual(expect.arrayContaining(['CHANGELOG.md', 'docs/guide/start.md', 'docs/reference/construct.md']));
   // the other pages are for contributors, who have a checkout
   const forUsers = /^(README|CHANGELOG|SECURITY|docs\/README|(docs\/guide|docs\/reference|examples)\/.*)\.md$/;
   const links = files

@@ -59,7 +59,7 @@ function notCompared({ image, problem }: Finding & { kind: 'unknown' }): string 
 function otherBytes({ image, name, engines }: Finding & { kind: 'other' }): string {
   return (
     `image ${image} on ${engines.map((engine) => engine.name).join(', ')} has other bytes than ${name}, ` +
-    'which other clusters and a recovery get. No deploy replaces either; see docs/guide/registry.md#other-bytes'
+    'which other clusters and a recovery get. No deploy replaces either; see docs/guide/images.md#other-bytes'
   );
 }
 

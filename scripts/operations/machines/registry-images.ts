@@ -56,6 +56,6 @@ function fixFor(answers: readonly Answer[], repository: string): string {
   if (unreached.length === 0) return 'correct that';
   // before 29.5, the containerd store does not use /etc/docker/certs.d when it asks for a token
   if (unreached.some(({ problem }) => problem.includes('signed by unknown authority')))
-    return "add the registry's CA to the machine's own trusted certificates (docs/guide/registry.md#set-it-up)";
+    return "add the registry's CA to the machine's own trusted certificates (docs/guide/images.md#set-it-up)";
   return `see that Docker reaches the registry, and that "docker login ${repository.split('/')[0] ?? ''}" was run on this computer`;
 }

@@ -7,8 +7,8 @@ const read = (file: string) => readFileSync(join(import.meta.dirname, '../../../
 const pageWith = (list: string) => `Before.\n\n<!-- generated from index.ts -->\n\n${list}\n\nAfter.\n`;
 
 describe('the list of exports', () => {
-  it('is what npm run docs has put into package.md', () => {
-    const page = read('docs/reference/package.md');
+  it('is what npm run docs has put into construct.md', () => {
+    const page = read('docs/reference/construct.md');
     expect(page).toBe(withExportsList(page, read('index.ts')));
   });
 
