@@ -75,7 +75,7 @@ export const command = openCommand('url')
   .option('--container', "print the URL for a client in a container on the cluster's Docker network")
   .option(
     '--session',
-    'print a URL with one address that always leads to the primary, and works with every driver and tool',
+    'print a URL with one host, which passes connections on to the primary; with hosts, that address is lost with its machine unless you put a load balancer in front',
   )
   .option('--pooler', 'print the URL of the transaction pool, for many short connections')
   .option('--ca <path>', "with TLS: the path at which the client has its copy of the cluster's ca.crt")

@@ -24,6 +24,7 @@ describe('the help', () => {
     ['status', '--short'],
     ['start', 'In your own stack'],
     ['psql', 'psql arguments'],
+    ['url', 'balancer'],
     ['init', 'where the package is installed: npx --no-install pgraft-cluster init --name'],
   ])('explains one command with help %s', async (name, says) => {
     const { status, output } = await run('pgraft_cluster', ['help', name]);
