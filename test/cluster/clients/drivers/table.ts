@@ -1,4 +1,4 @@
-/** The drivers that are tried. docs/guide/clients.md has a row for each, which a unit test compares with this. */
+/** The drivers that are tried. docs/guide/clients.md names each, and a unit test compares it with this. */
 import type { Driver } from '../../../../scripts/status/driver-urls.js';
 
 /**
