@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Tools } from './kit.js';
 
-/** @param name that which the picture has beside docs/reference/performance.md @returns its path */
+/** @param name the name that the picture has in docs/ @returns its path */
 export function writePicture({ pictures = '.pgraft' }: Tools, name: string, svg: string): string {
   const path = join(pictures, name);
   mkdirSync(pictures, { recursive: true });
