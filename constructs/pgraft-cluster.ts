@@ -287,8 +287,9 @@ export class PgraftCluster extends Construct {
   }
 
   /**
-   * The session address for clients on the host: one host that always leads to the primary, for any driver. Role and
-   * database `app`, without the password. Its port then no longer yields to a cluster that is declared later.
+   * The session address for clients on the host: one host that passes connections on to the primary, for any driver.
+   * With `hosts`, it is lost with its machine, unless `tls.names` names a load balancer in front of the machines. Role
+   * and database `app`, without the password. Its port then no longer yields to a cluster that is declared later.
    *
    * @throws SettingsError unless `pooler` is set
    */
