@@ -200,8 +200,9 @@ export interface PgraftSettings {
    */
   readonly standbyOf?: PgraftStandby | undefined;
   /**
-   * Whether and how the cluster runs poolers. They give clients a session address that always leads to the primary, and
-   * transaction pools for writes and for reads. Write `true` to use the defaults.
+   * Whether and how the cluster runs poolers. They give clients a session address that passes connections on to the
+   * primary, and transaction pools for writes and for reads. With `hosts`, each machine has its own poolers, which are
+   * lost with that machine, so put a load balancer in front of them. Write `true` to use the defaults.
    * @default - none
    */
   readonly pooler?: boolean | PgraftPooler | undefined;

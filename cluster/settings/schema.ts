@@ -363,7 +363,7 @@ const entries = {
     schema: poolerSettings,
     form: asFeature('PgraftPooler', '{"port": 6432, "sessionPort": 6777, "connections": 20}'),
     description:
-      'Whether and how the cluster runs poolers. They give clients a session address that always leads to the primary, and transaction pools for writes and for reads',
+      'Whether and how the cluster runs poolers. They give clients a session address that passes connections on to the primary, and transaction pools for writes and for reads. With `hosts`, each machine has its own poolers, which are lost with that machine, so put a load balancer in front of them',
     see: 'pooler.md',
   },
   exporter: {
