@@ -2,7 +2,9 @@
 import { hookAddress } from '../../cluster/hooks.js';
 import { isLost } from '../../cluster/hosts.js';
 import { markerAddress } from '../../cluster/marker.js';
+import type { RestoreRequest } from '../../cluster/settings/restore.js';
 import type { NodeChange } from './changes.js';
+import { shownValue } from './redact.js';
 import { finding, type Finding, type ReviewInput } from './situation.js';
 import { field, type Attributes, type TerraformPlan } from './terraform-plan.js';
 
@@ -33,9 +35,9 @@ export function leftoverIn({ resources }: TerraformPlan, nodes: readonly NodeCha
 }
 
 export function leftoverBlockers({ prefix, changes, restore, machines }: ReviewInput): Finding[] {
+  if (restore?.acts !== true || changes.leftover === undefined) return [];
   // the line of a machine that an earlier deploy gave up may have stayed in the code too
   const isDeclaredLost = machines?.some((machine) => isLost(machine) && changes.deployed.includes(machine.id));
-  if (restore?.acts !== true || changes.leftover === undefined || isDeclaredLost === true) return [];
   const cause =
     changes.leftover === 'certain'
       ? 'restoreFrom is left from an earlier deploy'
@@ -44,10 +46,26 @@ export function leftoverBlockers({ prefix, changes, restore, machines }: ReviewI
     machines === undefined
       ? ['on another Docker engine', '']
       : ['on other machines', "set state: 'lost' for its dead machines in hosts, or "];
+  const undeclaredLoss = finding(
+    `${cause}, so nothing says that cluster ${prefix} is lost. If it runs ${place}, deploy there, and remove restoreFrom. ` +
+      `If it is lost, check the target of restoreFrom; then ${mark}deploy with --allow-dangerous.`,
+  );
+  // a lost machine says that a restore is wanted, but not that these values are
+  const values = limitingValues(restore.request);
+  const oldValues = finding(
+    `${cause}. With ${values.join(' and ')}, the restored cluster can lack commits that the backups have. ` +
+      "To restore the latest data, write restoreFrom: { to: 'latest' }. " +
+      'If you have chosen these values for this recovery, deploy with --allow-dangerous.',
+  );
+  return [...(isDeclaredLost === true ? [] : [undeclaredLoss]), ...(values.length === 0 ? [] : [oldValues])];
+}
+
+/** Any `archive` counts, because an old copy of backups.json makes an old archive look like the newest. */
+function limitingValues({ to, archive, allowPartial, restorePoint }: RestoreRequest): string[] {
   return [
-    finding(
-      `${cause}, so nothing says that cluster ${prefix} is lost. If it runs ${place}, deploy there, and remove restoreFrom. ` +
-        `If it is lost, check the target of restoreFrom; then ${mark}deploy with --allow-dangerous.`,
-    ),
+    ...(to.trim().toLowerCase() === 'latest' ? [] : [`to: '${shownValue('to', to)}'`]),
+    ...(archive === undefined ? [] : [`archive: '${shownValue('archive', archive)}'`]),
+    ...(allowPartial ? ['allowPartial: true'] : []),
+    ...(restorePoint ? ['restorePoint: true'] : []),
   ];
 }

@@ -2,6 +2,7 @@
 import type { DeployedCluster } from '../state/terraform-state.js';
 import type { Machine } from '../../cluster/hosts.js';
 import { toleratedFailures } from '../../cluster/quorum.js';
+import type { RestoreRequest } from '../../cluster/settings/restore.js';
 import type { StandbySettings } from '../../cluster/settings/standby.js';
 import { ownProblemsOf, problemOf, quorumOf, votersOf } from '../status/health.js';
 import { lowersAfterRoll } from '../migrations/untimed-pause.js';
@@ -31,7 +32,13 @@ export type Situation =
 
 /** A requested restore acts only if no volume has data. */
 export type PlannedRestore =
-  { readonly acts: true; readonly source: string; readonly warning?: string | undefined } | { readonly acts: false };
+  | {
+      readonly acts: true;
+      readonly request: RestoreRequest;
+      readonly source: string;
+      readonly warning?: string | undefined;
+    }
+  | { readonly acts: false };
 
 export interface Retention {
   readonly days: number;

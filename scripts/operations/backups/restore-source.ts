@@ -83,7 +83,7 @@ export function staleWarning(
   if (restoreFrom === undefined || newest === archive.name) return undefined;
   return (
     `restoreFrom selects archive ${archive.name}, and leaves out the later data in ${newest}; ` +
-    `if it is left from an earlier restore, write restoreFrom: { archive: '${newest}' }`
+    "if it is left from an earlier restore, write restoreFrom: { to: 'latest' }"
   );
 }
 

@@ -34,7 +34,7 @@ export async function checkRestore({ cluster, docker, isBuilt }: PendingDeploy):
   try {
     const source = await findSource(cluster, request, docker);
     return {
-      restore: { acts: true, source: sourceText(source), warning: staleWarning(cluster, source) },
+      restore: { acts: true, request, source: sourceText(source), warning: staleWarning(cluster, source) },
       remarks: replacedFiles(source.archive, packagesOf(cluster.server)),
     };
   } catch (error) {
@@ -43,8 +43,8 @@ export async function checkRestore({ cluster, docker, isBuilt }: PendingDeploy):
 }
 
 /** Before the store is read. */
-export function restoreOf({ to }: RestoreRequest): PlannedRestore {
-  return { acts: true, source: `its backups, up to ${to}` };
+export function restoreOf(request: RestoreRequest): PlannedRestore {
+  return { acts: true, request, source: `its backups, up to ${request.to}` };
 }
 
 function asRefusal(error: unknown): RuleFindings {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { lossText, reportsLoss } from '../../../../cluster/marker.js';
+import { restoreRequest } from '../../../../cluster/settings/restore.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
 import { review } from '../../../../scripts/plan/review.js';
 import type { ReviewInput } from '../../../../scripts/plan/situation.js';
@@ -38,7 +39,10 @@ describe('the review of a cluster whose data is lost', () => {
   });
 
   it('warns that a restore makes a second cluster if the engine is the wrong one', () => {
-    const restoring = { restore: { acts: true, source: 'an archive' }, marked: { kind: 'restores' } } as const;
+    const restoring = {
+      restore: { acts: true, request: restoreRequest.parse({}), source: 'an archive' },
+      marked: { kind: 'restores' },
+    } as const;
     const { cares } = judged(planOf(deployed, deployed, { gone }), { ...absent, ...restoring });
     expect(cares.join()).toContain('if it still runs elsewhere');
   });

@@ -1,11 +1,16 @@
 import { expect, it } from 'vitest';
+import { restoreRequest } from '../../../../cluster/settings/restore.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
 import { review } from '../../../../scripts/plan/review.js';
 import type { ReviewInput } from '../../../../scripts/plan/situation.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
 import { deployed, planOf } from './worlds.js';
 
-const restore = { acts: true, source: 'archive pgraft-1, up to its last commit' } as const;
+const restore = {
+  acts: true,
+  request: restoreRequest.parse({}),
+  source: 'archive pgraft-1, up to its last commit',
+} as const;
 const gone = ['primary', 'replica1', 'replica2'].flatMap((name) => [
   `docker_container.${name}`,
   `docker_volume.${name}_data`,

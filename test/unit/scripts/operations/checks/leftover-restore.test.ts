@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { programVersion } from '../../../../../base/version.mjs';
 import { hookClusterVariable, type HookCluster } from '../../../../../cluster/hook-input.js';
-import { restoreRequest } from '../../../../../cluster/settings/restore.js';
+import { restoreRequest, type RestoreRequest } from '../../../../../cluster/settings/restore.js';
 import { writeIdentity } from '../../../../../scripts/access/identity.js';
 import { reviewsOf, type ReviewOptions } from '../../../../../scripts/operations/checks/plan-review.js';
 import { whyStop } from '../../../../../scripts/plan/gate.js';
@@ -60,10 +60,10 @@ function planFor(cluster: HookCluster, { had, lacks = [], isTainted = false, gon
 }
 
 /** A cluster with restoreFrom, of which this engine has nothing. */
-function withoutData() {
+function withoutData(request: Partial<RestoreRequest> = {}) {
   const world = new FakeWorld();
   const site = world.addCluster('pgraft', { backup, ownStack: true });
-  site.declaration = { ...site.declaration, cluster: { ...site.cluster, restoreFrom: restoreRequest.parse({}) } };
+  site.declaration = { ...site.declaration, cluster: { ...site.cluster, restoreFrom: restoreRequest.parse(request) } };
   site.isDestroyed = true;
   const review = async (state: State, options: ReviewOptions = {}, states?: States) => {
     const machines = states && machinesIn(states).map(({ id, ssh, address, state }) => ({ id, ssh, address, state }));
@@ -110,6 +110,11 @@ describe('a restoreFrom that acts', () => {
     expect(found.verdict).toContain('restores cluster pgraft');
   });
 
+  it('names a value that stayed and leaves out commits', async () => {
+    const { dangers } = await withoutData({ allowPartial: true }).review({ had: true });
+    expect(dangers).toEqual([expect.stringContaining(left), expect.stringContaining('allowPartial: true')]);
+  });
+
   it('advises beginEmpty where the key is missing, since a marker refuses a deploy without either', async () => {
     const { review } = withoutData();
     rmSync(archivesPath('pgraft'));
@@ -150,6 +155,21 @@ describe('the review from the state alone', () => {
   it('takes a machine that is marked lost for the decision', async () => {
     const { dangers } = await withoutData().review({ had: true }, stateOnly, { ...active, 1: 'lost' });
     expect(dangers).toEqual([]);
+  });
+
+  it.each<[string, Partial<RestoreRequest>]>([
+    ["to: '2026-01-01 09:00 UTC'", { to: '2026-01-01 09:00 UTC' }],
+    ["archive: 'pgraft-20260101-000000'", { archive: 'pgraft-20260101-000000' }],
+    ['allowPartial: true', { allowPartial: true }],
+    ['restorePoint: true', { restorePoint: true }],
+  ])('does not take it for the decision to restore with %s, unless the prop is new', async (value, request) => {
+    const lost: States = { ...active, 1: 'lost' };
+    const { review } = withoutData(request);
+    const found = await review({ had: true }, stateOnly, lost);
+    expect(found).toMatchObject({ level: 'dangerous', dangers: [expect.stringContaining(value)] });
+    expect(found.dangers.join()).toMatch(/write restoreFrom: \{ to: 'latest' \}.*--allow-dangerous/);
+    expect(whyStop([found], true)).toBeUndefined();
+    expect((await review({ had: false }, stateOnly, lost)).dangers).toEqual([]);
   });
 
   it('does not take one that an earlier deploy has given up', async () => {
