@@ -27,13 +27,12 @@ import { sendSource } from '../sites/followers.js';
 import { formGroup, type Formation } from '../sites/form-group.js';
 import { inheritPasswords } from '../sites/inherit-secrets.js';
 import { causesOf, onEach } from '../sites/node-steps.js';
-import { askerOf, prepareForced, preparePlanned, type Forced } from '../sites/prepare-promotion.js';
+import { askerOf, prepareForced, preparePlanned } from '../sites/prepare-promotion.js';
+import { promoteCommand, type Forced } from '../sites/promote-command.js';
 import { withSource, type AskSource, type SourcePlace } from '../sites/reach-source.js';
 
 export interface PromoteRequest extends Forced {
   readonly force: boolean;
-  /** With `force`: the source is to stop. @default false */
-  readonly fence?: boolean;
   readonly place: SourcePlace;
 }
 
@@ -45,7 +44,6 @@ export async function promote(live: Live, request: PromoteRequest, report: Repor
   const conclude = async (begun: Promotion, ask?: AskSource) => {
     const done = following === undefined ? begun : await takeOver(begun, { applied, following, request }, live, report);
     if (done.plan?.kind === 'forced') for (const line of forcedText(prefix, done).split('\n')) report.note(line);
-    if (done.plan?.kind === 'forced') await fenceIfAsked(request, done.source, cluster, { live, report });
     return done.plan?.kind === 'planned' && done.stage === 'done'
       ? confirm(done, ask, request.place, live, report)
       : done;
@@ -69,15 +67,21 @@ export async function promote(live: Live, request: PromoteRequest, report: Repor
     return (await readStatus(live)) ?? readExistingCluster(live);
   }
   const promotion = await run();
+  const isForced = promotion.plan?.kind === 'forced';
+  const fenceProblem = isForced ? await fenceIfAsked(request, promotion.source, cluster, { live, report }) : undefined;
+  const unfenced = fenceProblem && `its source as not fenced: ${fenceProblem}`;
   const view = await completeCluster(applied, live, report).catch((error: unknown) => {
     if (!isRefusal(error)) throw error;
     throw new UserError(
-      `cluster ${prefix} is promoted, but ${error.message}\nFix that, then run ${commandName('start')}`,
+      `cluster ${prefix} is promoted, but ${error.message}\nFix that, then run ${commandName('start')}` +
+        (unfenced === undefined ? '' : `\nAlso treat ${unfenced}`),
     );
   });
-  if (promotion.plan?.kind === 'forced' || promotion.stage === 'confirmed')
+  if (isForced || promotion.stage === 'confirmed')
     // the reconciler has admitted the latecomers meanwhile
     await writeSite(prefix, docker, { promotion: { ...promotion, latecomers: [], isFinished: true } });
+  if (unfenced !== undefined)
+    throw new UserError(`cluster ${prefix} is promoted and accepts writes, but treat ${unfenced}`);
   return view;
 }
 
@@ -99,11 +103,12 @@ async function readTarget({ prefix, docker }: Live) {
   return { applied, ...site };
 }
 
-function expectSameRequest({ plan }: Promotion, { time }: PromoteRequest): void {
+function expectSameRequest({ plan }: Promotion, request: PromoteRequest): void {
+  const { time } = request;
   if (time === undefined || time === plan?.time) return;
   const target = plan?.time === undefined ? 'the end of the archive' : momentText(Number(plan.time) * 1000);
   throw new UserError(
-    `a promotion to ${target} has begun, and its target time cannot be changed; run ${commandName('promote')} to finish it`,
+    `a promotion to ${target} has begun, and its target time cannot be changed; run ${promoteCommand({ ...request, time: plan?.time })} to finish it`,
   );
 }
 
@@ -133,7 +138,9 @@ async function takeOver(begun: Promotion, parts: TakeOver, live: Live, report: R
     })
     .catch((error: unknown) => {
       if (!isRefusal(error)) throw error;
-      throw new UserError(`${error.message}\nFix that, then run ${commandName('promote')} again: it resumes from here`);
+      throw new UserError(
+        `${error.message}\nFix that, then run ${promoteCommand(request)} again: it resumes from here`,
+      );
     });
   // their clients wait for it; the reconciler tries again
   if (applied.cluster.poolers !== undefined) await configurePoolers(applied.cluster, live, report).catch(unlessRefusal);

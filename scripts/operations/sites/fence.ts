@@ -59,24 +59,33 @@ export async function fenceSource(source: string, { backup }: HookCluster, { liv
   }
 }
 
-/** Within a forced promotion. A store that fails must not keep the cluster from getting its backups and roles. */
+/**
+ * Within a forced promotion. A store that fails must not keep the cluster from getting its backups and roles.
+ *
+ * @returns why the fence that was asked for is missing. The caller must fail with that once the promotion is finished
+ */
 export async function fenceIfAsked(
   { fence = false }: { readonly fence?: boolean },
   source: string,
   cluster: HookCluster,
   tools: Tools,
-): Promise<void> {
+): Promise<string | undefined> {
   const { report } = tools;
   if (!fence) {
     report.note(
       `To tell cluster ${source} to stop, now or when it returns, run: ${commandName('promote', '--force', '--fence')}`,
     );
-    return;
+    return undefined;
   }
-  await fenceSource(source, cluster, tools).catch((error: unknown) => {
+  try {
+    await fenceSource(source, cluster, tools);
+    return undefined;
+  } catch (error) {
     if (!isRefusal(error)) throw error;
+    // also now, because the rest of the promotion waits for a backup
     report.note(`warning: ${error.message}`);
-  });
+    return error.message;
+  }
 }
 
 /** The containers by what they say. `unknown` has those that do not run or answer. */

@@ -20,6 +20,7 @@ import { sendSource } from './followers.js';
 import { newGroupSecrets } from './form-group.js';
 import { inheritAuthority, inheritPasswords } from './inherit-secrets.js';
 import { causesOf, onEach, runStep } from './node-steps.js';
+import { promoteCommand, type Forced } from './promote-command.js';
 import type { AskSource } from './reach-source.js';
 import { makeRestartpoints } from './restartpoints.js';
 import { askStore } from '../backups/restore-data.js';
@@ -32,12 +33,6 @@ export interface Target {
   readonly live: Live;
   readonly docker: Docker;
   readonly report: Report;
-}
-
-export interface Forced {
-  /** Seconds since 1970, with all digits. @default - the end of the archive */
-  readonly time?: string | undefined;
-  readonly allowPartial: boolean;
 }
 
 type Server = HookCluster['nodes'][number];
@@ -138,11 +133,12 @@ function leastOf(positions: readonly WalPosition[]): WalPosition {
 }
 
 /** @returns the promotion to record */
-export async function prepareForced(target: Target, { time, allowPartial }: Forced): Promise<Promotion> {
+export async function prepareForced(target: Target, forced: Forced): Promise<Promotion> {
+  const { time, allowPartial } = forced;
   const { cluster, following, promotion, docker, report } = target;
   // the replay to a time finds out whether it needs such a segment
   const isTolerated = ({ code }: FollowFacts) => allowPartial || (time !== undefined && code === 'bad-segment');
-  const servers = await findServing(target, majority(cluster.nodes.length), isTolerated);
+  const servers = await findServing(target, majority(cluster.nodes.length), isTolerated, forced);
   // a store that hangs would hold the promotion up for minutes
   if (servers.every(({ value }) => value.code === 'store-unread')) warnOfSecrets(target, 'the store cannot be read');
   else await inheritOrWarn(target, servers);
@@ -178,6 +174,7 @@ async function findServing(
   { cluster, docker }: Target,
   needed: number,
   isTolerated: (facts: FollowFacts) => boolean,
+  forced?: Forced,
 ): Promise<(Server & { readonly value: FollowFacts })[]> {
   const { done, failed } = await onEach(cluster.nodes, async ({ container }) =>
     askFollower(container, 'survey', docker),
@@ -197,7 +194,7 @@ async function findServing(
   if (troubled === undefined) return serving;
   throw refusal(
     `${troubled.container} may lack archived commits: ${troubled.value.problem ?? ''}. ` +
-      `To promote this cluster without those commits, run: ${commandName('promote', '--force', '--allow-partial')}`,
+      `To promote this cluster without those commits, run: ${promoteCommand({ ...forced, force: true, allowPartial: true })}`,
   );
 }
 

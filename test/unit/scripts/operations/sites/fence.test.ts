@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { readMode } from '../../../../../scripts/access/mode.js';
+import { parseRecoveryTarget } from '../../../../../scripts/operations/backups/recovery-target.js';
 import { DangerousError } from '../../../../../scripts/operations/cutover/follow.js';
 import { findRefusal } from '../../../../../scripts/operations/entry/enter.js';
 import { fenceText, unfence } from '../../../../../scripts/operations/sites/fence.js';
@@ -44,16 +45,48 @@ describe('promote --force (R50)', () => {
     expect(world.storeFiles.has(`${archive}.demoted`)).toBe(false);
   });
 
-  it('finishes with a warning if the store takes no fence; a repetition fails until it does', async () => {
+  it('finishes the promotion and then fails if the store takes no fence; a repetition fails until it does', async () => {
     const sites = twoSites();
     const repair = sites.world.fail(/store .*fenced/);
-    await sites.promote(fencing);
+    await expect(sites.promote(fencing)).rejects.toThrow(
+      /cluster west is promoted and accepts writes, but .* not fenced: cluster east .*promote -- --force --fence/,
+    );
     expect(recordOf(sites.west).promotion?.isFinished).toBe(true);
+    expect(problemsOf(await sites.world.command(sites.west, readExistingCluster))).toEqual([]);
     expect(sites.world.notes.join()).toContain('warning: cluster east might still accept writes');
     await expect(sites.promote(fencing)).rejects.toThrow('is not confirmed to be in the backup store');
     repair();
     await sites.promote(fencing);
     expect(sites.east.primary).toBeUndefined();
+  });
+
+  it('names the missing fence too if the rest of the promotion fails', async () => {
+    const sites = twoSites();
+    sites.world.fail(/store .*fenced/);
+    sites.west.server(3).condition = 'stopped';
+    await expect(sites.promote(fencing)).rejects.toThrow(/does not run[^]*not fenced.*promote -- --force --fence/);
+  });
+
+  it('repeats the options in its advice after a failure', async () => {
+    const sites = twoSites();
+    const time = '4102444800.250125';
+    const advice = "promote -- --force --to '2100-01-01 00:00:00.250125+00' --allow-partial --fence";
+    const repair = sites.world.fail(/promotion end/);
+    await expect(sites.promote({ ...fencing, allowPartial: true, time })).rejects.toThrow(`${advice} again`);
+    repair();
+    await expect(sites.promote({ ...fencing, allowPartial: true, time: '4102444801.000' })).rejects.toThrow(
+      `${advice} to finish it`,
+    );
+    expect(parseRecoveryTarget('2100-01-01 00:00:00.250125+00')).toMatchObject({
+      at: 4102444800250,
+      microseconds: '125',
+    });
+  });
+
+  it('keeps --fence when it advises --allow-partial', async () => {
+    const sites = twoSites();
+    Object.assign(sites.west.server(1).follower ?? {}, { problem: 'WAL segment 7 is missing' });
+    await expect(sites.promote(fencing)).rejects.toThrow('promote -- --force --allow-partial --fence');
   });
 
   it('writes the fence when it resumes', async () => {
