@@ -27,6 +27,8 @@ export const portOffsets = {
   pool: 1000,
   /** From `postgresPort`, so that the default cluster gets the conventional port. */
   exporter: portsInside.exporter - defaultPorts.postgres,
+  /** From `postgresPort` to the first port that `start` tries for the status page. */
+  page: portsInside.health - defaultPorts.postgres,
   /**
    * From the pool's port. Neighbouring clusters lie a few ports or a round number apart, and had chosen their ports
    * before there was a session address. So this is neither small nor round.
@@ -53,6 +55,11 @@ export function insideEndpoint(service: keyof typeof portsInside, host: string):
 export function publishedEndpoint(bindAddress: string, port: number): Endpoint {
   if (bindAddress === '' || bindAddress === '0.0.0.0') return { host: '127.0.0.1', port };
   return { host: bindAddress === '::' ? '::1' : bindAddress, port };
+}
+
+/** @param ip in the form that Docker gives it */
+export function isLoopback(ip: string): boolean {
+  return /^(127\.|::1$|::ffff:7f)/.test(ip);
 }
 
 /** `host:port`, with an IPv6 address in brackets. */

@@ -42,7 +42,7 @@ export class SettingsError extends Error {
  */
 export function checkSettings(settings: Readonly<Record<string, unknown>>, source: string): ClusterSettings {
   // the result of parseSettings() has `backup: false` in this form
-  const { declinesBackup, ...rest } = settings;
+  const { declinesBackup, isHealthPortPicked, ...rest } = settings;
   const values: typeof settings = declinesBackup === true ? { ...rest, backup: rest['backup'] ?? false } : rest;
   const defaults: Readonly<Record<string, unknown>> = schema.parse({});
   // `values` may come from parseSettings(), whose defaults must not count as the user's choices
@@ -50,13 +50,14 @@ export function checkSettings(settings: Readonly<Record<string, unknown>>, sourc
     value !== defaults[key] || (key === 'nodes' && values['hosts'] !== undefined);
   const given = Object.entries(values).filter(([key, value]) => value !== undefined && isChosen(key, value));
   const unknown = given.filter(([key]) => !isSetting(key));
-  return check(
+  const checked = check(
     new Map(given.filter(([key]) => isSetting(key)).map(([key, value]) => [key, { value, written: value, source }])),
     unknown.map(
       ([key]) => `${key} (${source}): no such setting; remove it, or choose one of ${settingNames.join(', ')}`,
     ),
     { inCode: true },
   );
+  return isHealthPortPicked === true ? { ...checked, isHealthPortPicked } : checked;
 }
 
 /** @param inCode the settings are the props of a construct */

@@ -444,6 +444,8 @@ export type ClusterSettings = Readonly<z.output<typeof schema>> & {
   readonly protectData: boolean;
   /** The cluster has `hosts`, and `backup` is `false` rather than unset. Either way `backup` is undefined here. */
   readonly declinesBackup?: true;
+  /** `healthPort` is not the user's choice, but the port that `start` has picked (page-port.ts). */
+  readonly isHealthPortPicked?: true;
 };
 
 export function isSetting(name: string): name is Key {

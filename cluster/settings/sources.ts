@@ -5,6 +5,7 @@
 import type { Firewall } from '../firewall.js';
 import type { Hosts } from '../hosts.js';
 import { check, type Given } from './checks.js';
+import { takesPickedPort } from './page-port.js';
 import { defaultOf, isSetting, settingNames, settingTable, variableOf, type ClusterSettings } from './schema.js';
 import { prefixMistake } from './types.js';
 
@@ -36,7 +37,12 @@ export interface SettingsSources {
  */
 export function parseSettings(sources: SettingsSources): ClusterSettings {
   const { given, mistakes } = gather(sources);
-  return check(given, mistakes);
+  const picked = given.get('pagePort');
+  given.delete('pagePort');
+  const settings = check(given, mistakes);
+  if (picked === undefined || !takesPickedPort(settings)) return settings;
+  given.set('healthPort', { ...picked, source: `pagePort in ${picked.source}` });
+  return { ...check(given, []), isHealthPortPicked: true };
 }
 
 function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes: string[] } {

@@ -125,7 +125,7 @@ async function readServer(
 
 function dockerView(
   prefix: string,
-  { status, health, since, networks, lostNetwork, startError, machine }: Container,
+  { status, health, since, networks, lostNetwork, startError, healthPort, machine }: Container,
 ): DockerView {
   return {
     status,
@@ -134,6 +134,7 @@ function dockerView(
     onNetwork: networks.includes(machine === undefined ? networkName(prefix) : 'host'),
     ...(lostNetwork && { lostNetwork }),
     ...(startError !== undefined && { startError }),
+    ...(healthPort !== undefined && { healthPort }),
   };
 }
 

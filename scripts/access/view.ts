@@ -142,6 +142,8 @@ export interface DockerView {
   readonly lostNetwork?: boolean;
   /** See Container. @default - none */
   readonly startError?: string;
+  /** See Container. @default - it is not published */
+  readonly healthPort?: number;
 }
 
 export type PostgresView =

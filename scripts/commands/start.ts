@@ -89,5 +89,5 @@ async function deploy(settings: ClusterSettings, progress: Progress, asks: boole
     if (asks) await confirmChange(change, progress);
     progress.working('Terraform creates what is missing, and the servers become one cluster');
   };
-  return startCluster(settings, { report: progressReport(progress), confirm, output });
+  return startCluster(settings, { report: progressReport(progress), confirm, picksPagePort: true, output });
 }

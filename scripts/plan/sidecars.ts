@@ -1,5 +1,5 @@
 /** What a deploy means for clients of the poolers, and for Prometheus. Pure. */
-import { portsInside } from '../../cluster/endpoints.js';
+import { isLoopback, portsInside } from '../../cluster/endpoints.js';
 import { hookAddress } from '../../cluster/hooks.js';
 import { eachMachine, onMachine } from '../../cluster/hosts.js';
 import { isInRange } from '../../cluster/settings/subnet.js';
@@ -175,7 +175,7 @@ export function openedBy({ resources }: Pick<TerraformPlan, 'resources'>): strin
 
 /** An address beyond loopback on which a container publishes a port. */
 export function exposedAddress(attributes: ResourceChange['after']): string | undefined {
-  return addressesIn(attributes).find((ip) => !/^(127\.|::1$|::ffff:7f)/.test(ip));
+  return addressesIn(attributes).find((ip) => !isLoopback(ip));
 }
 
 function addressesIn(attributes: ResourceChange['after']): string[] {

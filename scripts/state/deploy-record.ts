@@ -4,7 +4,7 @@ import { currentAttempt, readRecord, recordPath, type ClusterRecord } from '../.
 import { hookBeginEmptyVariable, type HookCluster } from '../../cluster/hook-input.js';
 import { hostsOf, isActive } from '../../cluster/hosts.js';
 import { rememberedSettingsPath } from '../../cluster/settings/load.js';
-import type { ClusterSettings } from '../../cluster/settings/schema.js';
+import type { Remembered } from '../../cluster/settings/page-port.js';
 import { readTextFile } from '../../base/text-file.mjs';
 import { projectDirectory, removePrivateFile, writePrivateFile } from '../lib/paths.js';
 import { ownerOfRun } from '../lib/rolling-update-lock.js';
@@ -104,9 +104,9 @@ export function isNewAttempt(prefix: string): boolean {
 }
 
 /** Remember settings that were given to a command. loadSettings() applies them until the cluster is destroyed. */
-export function rememberSettings(prefix: string, settings: Partial<ClusterSettings>): void {
+export function rememberSettings(prefix: string, settings: Remembered): void {
   const path = rememberedSettingsPath(projectDirectory, prefix);
-  const before = JSON.parse(readTextFile(path) ?? '{}') as Partial<ClusterSettings>;
+  const before = JSON.parse(readTextFile(path) ?? '{}') as Remembered;
   writePrivateFile(path, `${JSON.stringify({ ...before, ...settings })}\n`);
 }
 

@@ -1,4 +1,5 @@
 /** The status page: the three blocks of the reference documentation, followed by our own. Pure. */
+import { addressOf } from '../../cluster/endpoints.js';
 import { terminalLine } from '../lib/terminal-text.js';
 import { backupLines } from './backup-lines.js';
 import { tlsLines } from './certificates.js';
@@ -239,6 +240,7 @@ function summaryLines(view: ClusterView, paint: Paint): string[] {
   return [
     ...(standbyOf(view) === undefined ? [`Quorum: ${up} of ${voters} voters answer, ${needed} needed`] : []),
     ...(view.provider === undefined ? [] : [`Provider: ${view.provider}`]),
+    ...webPageLines(view),
     ...versionLines(view),
     ...imageAgeLines(view),
     ...protectionLines(view),
@@ -247,6 +249,15 @@ function summaryLines(view: ClusterView, paint: Paint): string[] {
     ...problems.map((problem) => paint.bad(`- ${problem}`)),
     ...remarksOf(view).map((remark) => paint.notable(`- ${remark}`)),
   ];
+}
+
+/** The page of one running server, which has links to the others. With `hosts`, a firewall may be in the way. */
+function webPageLines({ nodes, machines }: ClusterView): string[] {
+  if (machines !== undefined) return [];
+  const pages = nodes.flatMap(({ endpoint, docker: { status, onNetwork, healthPort: port } }) =>
+    status === 'running' && onNetwork && endpoint !== undefined && port !== undefined ? { ...endpoint, port } : [],
+  );
+  return pages.slice(0, 1).map((page) => `Status page: http://${addressOf(page)}/`);
 }
 
 /** Lines `label : value`; the colons of all blocks are in one column, as the reference page has them. */

@@ -53,8 +53,14 @@ describe('a cluster of three with backups', () => {
     await project.close();
   });
 
-  it('is deployed by npm start, and makes its first backup', async () => {
-    expectStarted(await project.start(), size);
+  it('is deployed by npm start, shows its status page on the loopback, and makes its first backup', async () => {
+    const started = await project.start();
+    expectStarted(started, size);
+    expect(started.stdout).toMatch(/^Status page: http:\/\/127\.0\.0\.1:\d+\/$/m);
+    const page = new URL(/^Status page: (.+)$/m.exec(started.stdout)?.[1] ?? '');
+    const answer = await fetch(page, { headers: { accept: 'text/html' } });
+    expect(await answer.text()).toMatch(/^<!doctype html>/i);
+    expect(await docker('port', project.container('replica2'), '8008')).toBe(`127.0.0.1:${Number(page.port) + 2}`);
     expect((await project.npm('status')).stdout).toMatch(/Last backup: .* ago/);
     await expectAgreement(project, size);
   });
@@ -100,6 +106,7 @@ describe('a cluster of three with backups', () => {
     const made = await project.npm('restore', '--to', moment, '--as', restored());
     expect(made.status, made.output).toBe(0);
     expect(await lostOn(`${restored()}-primary`)).toEqual([]);
+    expect(await docker('port', `${restored()}-primary`)).not.toMatch(/^8008\//m);
     expect(await project.sqlAtPrimary('select count(*) from writes', 'app')).toBe('0');
   });
 

@@ -60,9 +60,14 @@ describe('npm start makes a cluster of three, and', () => {
 
   it('publishes exactly the documented ports, on 127.0.0.1, and puts all servers on one network', async () => {
     const { postgres, raft } = project.ports;
+    const page = Number(/^Status page: http:\S+:(\d+)\/$/m.exec(started.stdout)?.[1]);
     for (const [index, container] of containers().entries()) {
       expect((await dockerLines('port', container)).sort()).toEqual(
-        [`5432/tcp -> 127.0.0.1:${postgres + index}`, `${raft + index}/tcp -> 127.0.0.1:${raft + index}`].sort(),
+        [
+          `5432/tcp -> 127.0.0.1:${postgres + index}`,
+          `${raft + index}/tcp -> 127.0.0.1:${raft + index}`,
+          `8008/tcp -> 127.0.0.1:${page + index}`,
+        ].sort(),
       );
     }
     const filter = ['--filter', `network=${project.prefix}-network`];

@@ -4,7 +4,8 @@ import { commandName, projectNoun } from '../../../base/commands.mjs';
 import { firstPort, portOf, portsInside } from '../../../cluster/endpoints.js';
 import { hostsOf, isActive, type Hosts, type Machine } from '../../../cluster/hosts.js';
 import { versionOfImage } from '../../../cluster/image-tag.js';
-import { loadSettings } from '../../../cluster/settings/load.js';
+import { loadSettings, readRemembered, rememberedSettingsPath } from '../../../cluster/settings/load.js';
+import { rememberedOf } from '../../../cluster/settings/page-port.js';
 import { variableOf, type ClusterSettings, type Key } from '../../../cluster/settings/schema.js';
 import { stalePath, statePath } from '../../../cluster/state-path.js';
 import { clusterTopology } from '../../../cluster/topology.js';
@@ -99,8 +100,12 @@ export async function replaceState(
   // another checkout has finished it
   if (isFirstDeployUnfinished(prefix)) finishFirstDeploy(prefix);
   if (keepsActual || applied === undefined) await adoptTls(loadSettings(projectDirectory), docker);
-  const actual = differences(found, loadSettings(projectDirectory));
-  if (keepsActual && Object.keys(actual).length > 0) rememberSettings(prefix, actual);
+  const declared = loadSettings(projectDirectory);
+  const actual = differences(found, declared);
+  if (keepsActual && Object.keys(actual).length > 0) {
+    const { pagePort } = readRemembered(rememberedSettingsPath(projectDirectory, prefix));
+    rememberSettings(prefix, rememberedOf(actual, declared, pagePort));
+  }
   const settings = loadSettings(projectDirectory);
   // never remembered: another declared version is to be refused, not overridden
   const [postgresVersion = settings.postgresVersion] = containers.map(({ image }) => versionOfImage(image ?? ''));

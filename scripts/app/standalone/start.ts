@@ -32,12 +32,13 @@ import { reconcileAll } from '../../operations/reconcile/reconcile.js';
 import type { Review } from '../../plan/review.js';
 import { findShortages } from '../../preflight/capacity.js';
 import { findObstacles, findUnmanaged, findUnproven } from '../../preflight/guards.js';
-import { isDeployUnfinished, isNewAttempt, readLocalRecord } from '../../state/deploy-record.js';
+import { isDeployUnfinished, isNewAttempt, readLocalRecord, rememberSettings } from '../../state/deploy-record.js';
 import { deploy } from '../deploy.js';
 import type { SavedPlan } from '../saved-plan.js';
 import { applyStandalone } from './apply.js';
 import { synthesizeStandalone } from './built-in-app.js';
 import { catchUpForDeploy, type CaughtUp } from './catch-up.js';
+import { withPickedPort } from './pick-page-port.js';
 import { openTerraformLog } from './terraform-log.js';
 
 /** A change that is planned, and not applied yet. */
@@ -56,6 +57,8 @@ export interface StartOptions {
   readonly isReviewed?: boolean;
   /** The data is from a backup, which has no slots. Their loss is then no failure. @default false */
   readonly isRestored?: boolean;
+  /** A new cluster on the loopback publishes its status page, at ports that are picked now. @default false */
+  readonly picksPagePort?: boolean;
   /** Receives each line that Terraform prints. */
   readonly output: (line: string) => void;
 }
@@ -74,14 +77,21 @@ export async function startCluster(given: ClusterSettings, options: StartOptions
   for (const doubt of doubtsOf(given)) report.note(`warning: ${doubt}`);
   await checkHosts(given, options);
   return prepareAndEnter('start', { prefix, what: commandName('start') }, async (seen) => {
-    const caughtUp = await catchUpForDeploy(given, { docker: openDocker(), report }, { startsServers: true, seen });
+    const docker = openDocker();
+    const found = await catchUpForDeploy(given, { docker, report }, { startsServers: true, seen });
+    const picked = options.picksPagePort === true ? await withPickedPort(found.settings, docker) : undefined;
+    const caughtUp = { ...found, settings: picked ?? found.settings };
     const checkRoom = once(async () => {
       await preflight(caughtUp, report);
       options.beforeDeploy?.();
     });
     // before the checkout's lock, so that a first start which is refused leaves no directory
     if (!seemsStandalone(prefix)) await checkRoom();
-    return async () => deployStandalone(caughtUp, checkRoom, options);
+    return async () => {
+      // before the synthesis, which reads the settings for itself
+      if (picked !== undefined) rememberSettings(prefix, { pagePort: picked.healthPort });
+      return deployStandalone(caughtUp, checkRoom, options);
+    };
   });
 }
 

@@ -5,6 +5,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageSettings, imageTag } from '../../../cluster/image-tag.js';
 import { isPackagePath } from '../../../cluster/package-names.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
+import { withoutPickedPort } from '../../../cluster/settings/page-port.js';
 import { variableOf, type ClusterSettings, type Key } from '../../../cluster/settings/schema.js';
 import { anySubnet } from '../../../cluster/settings/subnet.js';
 import {
@@ -105,7 +106,8 @@ export async function prepareRestore(
     throw new UserError(`--as ${as}: there is a cluster of that name (${listed(present)}); choose another name`);
   expectRestorable(moment, Date.now());
   const { archive, archived } = await prepareArchive(live, settings, { moment, from, allowPartial, report, end });
-  const ports = await freePorts({ ...settings, prefix: as }, live.docker);
+  // a picked port is the original's alone, so the copy publishes no status page
+  const ports = await freePorts({ ...withoutPickedPort(settings), prefix: as }, live.docker);
   // environment variables override remembered settings, also in child processes, so those that are set must change
   // two networks of one engine cannot have the same range
   const subnet = settings.subnet !== undefined && { subnet: anySubnet };

@@ -29,6 +29,17 @@ function primaryStopped(): ClusterView {
 }
 
 describe('statusPage', () => {
+  it('names the web page of the first running server, if its port is published', () => {
+    const published = (view: ClusterView): ClusterView => ({
+      ...view,
+      nodes: view.nodes.map((node) => ({ ...node, docker: { ...node.docker, healthPort: 8007 + node.id } })),
+    });
+    const lines = (view: ClusterView) => statusPage(view).match(/^Status page: .*/gm);
+    expect(lines(published(healthyView(3)))).toEqual(['Status page: http://127.0.0.1:8008/']);
+    expect(lines(published(primaryStopped()))).toEqual(['Status page: http://127.0.0.1:8009/']);
+    expect(lines(healthyView(3))).toBeNull();
+  });
+
   it('begins with the documented page, word for word', () => {
     expect(statusPage(healthyView(3))).toBe(`=== Container Status ===
 pgraft-primary    : running
