@@ -2,7 +2,7 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { closeArchives } from '../state/archives.js';
 import { main } from '../lib/command.js';
-import { changeRecord } from '../state/deploy-record.js';
+import { changeRecord, rememberSettings } from '../state/deploy-record.js';
 import { ancestorTerraform, isTearingDown } from '../lib/processes.mjs';
 import { refuseWhileProtected } from '../access/protection.js';
 import { removeSecrets, secretsPath } from '../state/secrets.js';
@@ -45,6 +45,8 @@ await main(async () => {
     restore: undefined,
     version: undefined,
   });
+  // plain cdktf keeps settings.json, and the next cluster of this name must not need a port that the user never chose
+  rememberSettings(prefix, { pagePort: undefined });
   // if the destroy is interrupted, the secrets can be read back from a remaining server
   removeSecrets(secretsPath(prefix));
   closeArchives(prefix);

@@ -103,11 +103,16 @@ export function isNewAttempt(prefix: string): boolean {
   return firstDeploy?.finished === false && firstDeploy.joins !== true;
 }
 
-/** Remember settings that were given to a command. loadSettings() applies them until the cluster is destroyed. */
+/**
+ * Remember settings that were given to a command. loadSettings() applies them until the cluster is destroyed.
+ * An undefined value is forgotten. No empty file is left, because it would make the cluster look standalone.
+ */
 export function rememberSettings(prefix: string, settings: Remembered): void {
   const path = rememberedSettingsPath(projectDirectory, prefix);
   const before = JSON.parse(readTextFile(path) ?? '{}') as Remembered;
-  writePrivateFile(path, `${JSON.stringify({ ...before, ...settings })}\n`);
+  const text = JSON.stringify({ ...before, ...settings });
+  if (text === '{}') removePrivateFile(path);
+  else writePrivateFile(path, `${text}\n`);
 }
 
 export function forgetSettings(prefix: string): void {

@@ -21,7 +21,7 @@ const attempts = 20;
  */
 export async function withPickedPort(settings: ClusterSettings, docker: Docker): Promise<ClusterSettings | undefined> {
   if (!takesPickedPort(settings) || !(await isNew(settings.prefix, docker))) return undefined;
-  // an earlier cluster of this name may have left its port in settings.json
+  // a first start that created nothing may have left its port in settings.json
   const declared = withoutPickedPort(settings);
   const healthPort = await findFreePorts(declared, docker);
   return healthPort === undefined ? declared : { ...declared, healthPort, isHealthPortPicked: true };

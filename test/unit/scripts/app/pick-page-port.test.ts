@@ -1,16 +1,17 @@
 import { once } from 'node:events';
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { portOffsets } from '../../../../cluster/endpoints.js';
 import { checkSettings } from '../../../../cluster/settings/checks.js';
+import { readRemembered, rememberedSettingsPath } from '../../../../cluster/settings/load.js';
 import { rememberedOf, withoutPickedPort } from '../../../../cluster/settings/page-port.js';
 import { parseSettings } from '../../../../cluster/settings/sources.js';
 import { statePath } from '../../../../cluster/state-path.js';
 import * as protection from '../../../../scripts/access/protection.js';
 import { withPickedPort } from '../../../../scripts/app/standalone/pick-page-port.js';
 import { clusterDirectory, projectDirectory, writePrivateFile } from '../../../../scripts/lib/paths.js';
-import { changeRecord } from '../../../../scripts/state/deploy-record.js';
+import { changeRecord, rememberSettings } from '../../../../scripts/state/deploy-record.js';
 import { releasePorts, takeAll } from '../../../support/ports.js';
 import { container, fakeDocker, ok } from '../fakes.js';
 
@@ -60,7 +61,7 @@ describe('the port that start picks for the status page', () => {
     expect((await pick(settingsWith(), {}, [first + 1]))?.healthPort).toBe(second);
   });
 
-  it('replaces the port that an earlier cluster of that name has left, or drops it if none is free', async () => {
+  it('replaces the port that an earlier start has left, or drops it if none is free', async () => {
     expect((await pick(settingsWith({}, { pagePort: 9000 })))?.healthPort).toBe(first);
     const high = { postgresPort: 65_000 };
     expect(await pick(settingsWith(high, { pagePort: 9000 }))).toEqual(settingsWith(high));
@@ -80,6 +81,18 @@ describe('the port that start picks for the status page', () => {
   it('is not picked for a cluster that has a Terraform state', async () => {
     writePrivateFile(statePath(projectDirectory, prefix), '{"resources":[{}]}');
     expect(await pick()).toBeUndefined();
+  });
+
+  it('is forgotten without the other settings, and leaves no empty file behind', () => {
+    const path = rememberedSettingsPath(projectDirectory, prefix);
+    rememberSettings(prefix, { pagePort: undefined });
+    expect(existsSync(clusterDirectory(prefix))).toBe(false);
+    rememberSettings(prefix, { pagePort: first });
+    rememberSettings(prefix, { pagePort: undefined });
+    expect(existsSync(path)).toBe(false);
+    rememberSettings(prefix, { nodes: 5, pagePort: first });
+    rememberSettings(prefix, { pagePort: undefined });
+    expect(readRemembered(path)).toEqual({ nodes: 5 });
   });
 
   it('is not picked for a cluster that is being restored', async () => {
