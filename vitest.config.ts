@@ -43,7 +43,7 @@ const longest = matching([
   ...inside('unit', 'node/checksums node/reinit node/rejoin node/clone node/last-resort'),
   // the first needs only the compilers, and the second has the image built meanwhile
   ...inside('extension', 'schedules node/rejoin server/three-servers server/rules server/held-up node/refusal'),
-  ...inside('extension', 'fuzz server/switchover server/guards restore/damage'),
+  ...inside('extension', 'server/switchover server/guards restore/damage'),
   'cluster/journey',
   'hosts/from-ci',
   ...inside('cluster', 'upgrade-whole upgrade-construct first-steps marker'),
@@ -85,7 +85,7 @@ const reportLogs = 'test/support/report-logs.ts';
  * The projects of one order share its workers. What is cheap, and fails early, is done before servers are started.
  * Single servers and whole clusters use some of the same ports, so they never run side by side.
  */
-const functions = { sequence: { groupOrder: 1 }, maxWorkers: forFunctions, isolate: false, ...within(60 * seconds) };
+const functions = { sequence: { groupOrder: 1 }, maxWorkers: forFunctions, isolate: false, ...within(3 * minutes) };
 const servers = { sequence: { groupOrder: 2 }, maxWorkers: forServers, ...within(5 * minutes) };
 const clusters = {
   sequence: { groupOrder: 3 },

@@ -11,7 +11,8 @@ import { extensionSource, fuzzTargets } from '../fuzz/targets.js';
  * and then five thousand random inputs from a fixed seed.
  */
 const iterations = 5_000;
-const seconds = 150;
+/** A target ends after its inputs. This only ends one that hangs, and the handshakes of TLS need minutes on a slow machine. */
+const seconds = 600;
 const buildDeadline = 10 * 60_000;
 
 let stage = '';

@@ -3,7 +3,6 @@
  * idle, and makes every other test wait that needs a build.
  */
 import { ensureSanitizedImage } from '../extension/sanitized/image.js';
-import { fuzzStage } from '../fuzz/stage.js';
 import { ensureCompanionImage, ensureImage } from '../support/image.js';
 import { releasedImage, releasedPoolerImage } from '../support/released-image.js';
 import { lastRelease } from '../support/releases.js';
@@ -11,7 +10,6 @@ import { lastRelease } from '../support/releases.js';
 // in the order in which the tests need them
 console.log(ensureImage());
 console.log(ensureSanitizedImage());
-console.log(await fuzzStage());
 console.log(await releasedImage(lastRelease.commit));
 console.log(await releasedPoolerImage(lastRelease.commit));
 console.log(ensureCompanionImage('pooler'));

@@ -9,7 +9,7 @@ import { lastRelease } from '../../support/releases.js';
 import { dockerLines } from '../../support/shell.js';
 import { reviewerLogin } from '../../support/state-backend.js';
 import { deployRelease } from './stages.js';
-import type { Step } from './step.js';
+import type { Stage, Step } from './step.js';
 import { catalog } from './team.js';
 
 const version = 'select pgraft_get_cluster_version()';
@@ -111,10 +111,10 @@ export const minorRelease: Step = {
   },
 };
 
-export const teardown: Step = {
-  title: 'cdktf destroy leaves nothing of either site',
+export const teardownAt = (needs: Stage): Step => ({
+  title: 'cdktf destroy leaves nothing of any site',
   commands: [],
-  needs: 'moved',
+  needs,
   leaves: 'nothing',
   async take({ sites, clients }) {
     await clients.end();
@@ -126,4 +126,4 @@ export const teardown: Step = {
     await awaitUnlocked(sites.app.prefix);
     expect(await objectsWith(`name=${sites.app.prefix}`)).toEqual([]);
   },
-};
+});

@@ -1,6 +1,6 @@
-/** The order of the journey. */
+/** The order of the two journeys. */
 import { restoreCopy, restoreDatabase } from './backups.js';
-import { edit, firstDeploy, minorRelease, refusals, teardown, upgrade } from './deploys.js';
+import { edit, firstDeploy, minorRelease, refusals, teardownAt, upgrade } from './deploys.js';
 import { differential } from './differential.js';
 import { abandonImport } from './import.js';
 import { drill, maintain, switchover } from './leadership.js';
@@ -12,11 +12,18 @@ import { follow, promote, standby } from './sites.js';
 import { statements } from './statements.js';
 import type { Step } from './step.js';
 
+const rotations = [rotateKey, rotatePassword, rotateTls];
+
 export const steps: readonly Step[] = [
   ...[firstDeploy, upgrade, looking, logins, statements, differential, refusals, edit, minorRelease],
-  // before the repairs, the restores and the second site, which must then get the new secrets
-  ...[rotateKey, rotatePassword, rotateTls],
+  // before the repairs and the restores, which must then get the new secrets
+  ...rotations,
   ...[switchover, drill, maintain, start, reinit],
-  ...[abandonImport, restoreDatabase, restoreCopy, recover],
-  ...[standby, promote, follow, teardown],
+  ...[abandonImport, restoreDatabase, restoreCopy, recover, teardownAt('serving')],
+];
+
+/** A release suite takes these, because `.ci/run` would not end in time with them on a slow machine. */
+export const stepsToSecondSite: readonly Step[] = [
+  ...[firstDeploy, upgrade, ...rotations],
+  ...[standby, promote, follow, teardownAt('moved')],
 ];

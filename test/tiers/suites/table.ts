@@ -102,6 +102,7 @@ export const suites: readonly Suite[] = [
     ],
   },
   { name: 'sites', tests: inside('cluster/sites', 'every-command failovers interrupted last-copy move') },
+  { name: 'second-site', tests: ['cluster/sites/journey'] },
   { name: 'site-routine', tests: inside('cluster/sites', 'fence restarts routine') },
   { name: 'lived-in', tests: ['cluster/lived-in', 'extension/node/earlier-libraries'] },
   {
@@ -134,12 +135,13 @@ export const suites: readonly Suite[] = [
       ...inside('extension/server', 'bad-input sql-page subscription'),
       ...inside('extension/net', 'detection dial'),
       ...inside('faults', 'strangers worker-slots'),
+      'extension/fuzz',
       'provider/go',
     ],
   },
-  { name: 'elections', tests: inside('faults', 'broken-links membership second-failover') },
+  { name: 'elections', tests: inside('faults', 'aged broken-links membership new-primary second-failover') },
   { name: 'damage', tests: ['faults/damage'] },
-  { name: 'overload', tests: inside('faults', 'large overload') },
+  { name: 'overload', tests: inside('faults', 'bulk-kills large overload') },
   {
     name: 'operations',
     tests: [
