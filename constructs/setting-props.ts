@@ -55,7 +55,8 @@ export interface PgraftSettings {
    * The port of the machine at which server 1 serves its health checks, its metrics and its status page. The other
    * servers use the ports that follow it. With `hosts`, every server uses the same port. Without this setting, each
    * server serves them at port 8008. That port can be reached only on the cluster's Docker network or, with `hosts`, at
-   * the address of the server's machine.
+   * the address of the server's machine. Only a standalone cluster that `start` has created on the loopback publishes
+   * it by itself, at ports that were free then.
    * @default - none
    */
   readonly healthPort?: number | undefined;

@@ -149,7 +149,7 @@ const entries = {
     variable: 'PGRAFT_HEALTH_PORT',
     schema: port.optional(),
     form: asNumber,
-    description: `The port of the machine at which server 1 serves its health checks, its metrics and its status page. The other servers use the ports that follow it. With \`hosts\`, every server uses the same port. Without this setting, each server serves them at port ${portsInside.health}. That port can be reached only on the cluster's Docker network or, with \`hosts\`, at the address of the server's machine`,
+    description: `The port of the machine at which server 1 serves its health checks, its metrics and its status page. The other servers use the ports that follow it. With \`hosts\`, every server uses the same port. Without this setting, each server serves them at port ${portsInside.health}. That port can be reached only on the cluster's Docker network or, with \`hosts\`, at the address of the server's machine. Only a standalone cluster that \`start\` has created on the loopback publishes it by itself, at ports that were free then`,
     see: 'health.md',
     review: inPort('health', 'external', 'unset'),
   },
