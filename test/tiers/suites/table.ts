@@ -30,7 +30,7 @@ export const suites: readonly Suite[] = [
     tests: [
       ...inside('extension/net', 'absence damage membership past presence slow-syncs snapshots truncation voter'),
       ...inside('extension/node', 'damaged-log lifecycle logs refusal rejoin'),
-      ...inside('extension/server', 'bare-majority disk-space health held-up three-servers'),
+      ...inside('extension/server', 'bare-majority disk-space health held-up switchover three-servers'),
       ...inside('extension/server', 'consumer-limit logical-slots slot-copies preferred-primary report-replica'),
       ...inside('faults', 'held-wal hung-processes moving-vote partial-majority past removed-server stalls vacuum'),
       'extension/server/migrations',
@@ -169,7 +169,7 @@ export const suites: readonly Suite[] = [
     name: 'usage',
     tests: inside(
       'cluster',
-      'bad-input examples foreign-files hardening ordinary-work package page shared-defaults terminals',
+      'bad-input examples foreign-files hardening ordinary-work package page shared-defaults start terminals',
     ),
   },
   { name: 'team', tests: inside('cluster', 'app killed-deploy protection repair stale-folder') },

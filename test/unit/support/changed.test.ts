@@ -109,7 +109,9 @@ describe('the selection', () => {
 
   it('has the importers and the clusters of a feature, and says what it leaves', () => {
     const selection = select('scripts/status/health.ts');
-    expect(selection.tests).toEqual(expect.arrayContaining(matching(['faults/apart', 'cluster/start', 'stack/plan'])));
+    expect(selection.tests).toEqual(
+      expect.arrayContaining(matching(['faults/apart', 'cluster/lifecycle', 'stack/plan'])),
+    );
     expect(selection.tests).not.toContain('unit/node/rejoin.test.ts');
     expect(explain(selection)).toMatch(/Left to the whole \.ci\/run[^]*cluster\/tarball\b/);
   });

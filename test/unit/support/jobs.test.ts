@@ -60,8 +60,8 @@ describe('the jobs', () => {
   });
 
   it('run no test of a suite, even if it has changed', () => {
-    const chosen = { checks: [], tests: ['cluster/start.test.ts', 'cluster/tls.test.ts'] };
-    expect(withinGate(chosen).tests).toEqual(['cluster/start.test.ts']);
+    const chosen = { checks: [], tests: ['cluster/lifecycle.test.ts', 'cluster/tls.test.ts'] };
+    expect(withinGate(chosen).tests).toEqual(['cluster/lifecycle.test.ts']);
   });
 });
 
