@@ -73,7 +73,7 @@ export const table: readonly Row[] = [
     paths: ['*.md', 'docs/*.png', 'docs/*.svg', 'LICENSE', '.prettierignore', '.editorconfig', '.gitattributes'],
     checks: [],
   },
-  { paths: ['.github/*', 'docs/*.yml'], checks: ['actionlint', 'unused code'] },
+  { paths: ['.github/*'], checks: ['actionlint', 'unused code'] },
   { paths: ['.clang-format'], checks: ['clang-format'] },
   { paths: ['eslint.config.mjs'], checks: typescript, tests: ['unit/scripts/access/lint'] },
   {
