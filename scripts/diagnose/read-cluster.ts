@@ -43,10 +43,10 @@ export async function readDiagnosed(live: Live, database?: string): Promise<Read
     ...{ id: node.id, name: node.name, isPrimary: node === primary, isReportReplica: isReportReplica(view, node.id) },
     inSession: sessionsOf(node, open),
   }));
-  const [read, ofPoolers] = await Promise.all([
-    readServers(servers, database),
-    Promise.all((objects.poolers ?? []).map(async (pooler) => readPooler(docker, pooler, view))),
-  ]);
+  // The pools come first. A transaction that fills a pool is then at least as old as the waits behind it,
+  // and is not taken for a short one.
+  const ofPoolers = await Promise.all((objects.poolers ?? []).map(async (pooler) => readPooler(docker, pooler, view)));
+  const read = await readServers(servers, database);
   const silent = withoutLost(objects.machines ?? []).flatMap(({ id, problem }): Unchecked[] =>
     problem === undefined || ofPoolers.length === 0 ? [] : [{ check: 'pools', server: `machine ${id}`, problem }],
   );
