@@ -51,7 +51,9 @@ describe('the port that start picks for the status page', () => {
 
   it('is another one if the ninth server would find its port in use', async () => {
     const listener = createServer().listen(first + 8, '127.0.0.1');
-    onTestFinished(async () => void (await once(listener.close(), 'close')));
+    onTestFinished(async () => {
+      await once(listener.close(), 'close');
+    });
     await once(listener, 'listening');
     expect((await pick())?.healthPort).toBe(second);
   });
