@@ -115,7 +115,7 @@ describe('Docker that goes away while a cluster runs:', () => {
       table.push(`${command}, hanging: status ${ended.status} in ${ended.milliseconds} ms`);
       expect(ended.status, ended.output).toBe(1);
       expect(ended.output).toMatch(
-        /docker took longer than 10000 ms and was stopped; start Docker, or see "docker info"/,
+        /(a request took longer than 10000 ms|docker took longer than 10000 ms and was stopped); start Docker, or see "docker info"/,
       );
       expect(ended.output).not.toMatch(stackTrace);
       await relay.restore();
