@@ -26,7 +26,8 @@ const healthy =
 const rows: Record<Name, Row> = {
   status: { following: [0, healthy], demoted: [1, /Cluster is not healthy: it accepts no writes\n- it is demoted/] },
   start: { following: [0, /healthy: a standby of cluster[^]*url --read-only/], demoted: 'refuses' },
-  diagnose: both([3, /for a standby cluster, diagnose the cluster that it copies/]),
+  // the page wraps its lines
+  diagnose: both([3, /for a standby cluster,\s+diagnose\s+the\s+cluster\s+that\s+it\s+copies/]),
   url: both([0, /^postgres(ql)?:\/\/app:/m], '--read-only'),
   psql: {
     args: ['primary', '--', '-d', 'app', '-Atc', 'select text from notes'],
