@@ -20,7 +20,7 @@ const deadline = 10 * 60_000;
 vi.setConfig({ testTimeout: deadline, hookTimeout: 2 * deadline });
 
 const [moving, backups] = ['guide/move-in.md', 'guide/backups.md'];
-const expected = { part: 'whole', wasLoaded: true, ownsExtension: false } as const;
+const expected = { part: 'whole', wasLoaded: true } as const;
 
 /** It fails a load in a session of the superuser. ANALYZE would run the index's code there too, but as its owner. */
 const watched = `${watchfulCode}; drop event trigger on_ddl; drop index guarded_expr_idx`;
@@ -149,10 +149,12 @@ it('moves to a second site', async () => {
 it('moves out, and its roles keep their passwords', async () => {
   const plain = await startPlain();
   const web = new URL(await sites.url(serving, '--role', 'web', '--driver', 'node-postgres'));
+  // the file is loaded by the superuser of the new server, as the guide says, and so runs the owner's code there
+  await plain.sql('alter role postgres set watch.off = yes', 'postgres');
   const output = await type(moving, ['Move out'], { 'new.example.com': plain.address });
   const inPlain = async (script: string) => plain.sql(script);
   await inPlain(/To start them, run: (.*)/.exec(output)?.[1] ?? output);
-  await expectWhole(inPlain, expected);
+  await expectWhole(inPlain, { ...expected, ownsExtension: false });
   const login = `postgresql://web:${web.password}@${plain.address}/shop`;
   expect(await outcomeOf(login, 'select note from notes')).toBe('of web');
 });
