@@ -1,8 +1,8 @@
 /** Whether the servers have what the code declares, and nothing that it no longer does. */
+import { join } from 'node:path';
 import { expect } from 'vitest';
 import { companionTag, imageTag } from '../../../cluster/image-tag.js';
 import { patchLabel } from '../../../cluster/topology.js';
-import { projectDirectory } from '../../../scripts/lib/paths.js';
 import { holdersOf } from '../../support/docker-objects.js';
 import { docker, dockerLines } from '../../support/shell.js';
 import { featureNames, otherAddress, patchDate, serversOf, type Feature } from './features.js';
@@ -87,11 +87,13 @@ export async function expectInForce(team: Team): Promise<void> {
 async function expectPushed(team: Team): Promise<void> {
   const { on } = team.model;
   const [settings, tags] = [team.props(), await team.registry.tags()];
+  // the installed package may be a release, whose images have other tags
+  const sources = join(team.app.directory, 'node_modules', 'pgraft-cluster');
   const images = [
-    imageTag(projectDirectory, settings),
+    imageTag(sources, settings),
     ...(['pooler', 'exporter'] as const)
       .filter((one) => on.includes(one))
-      .map((one) => companionTag(one, projectDirectory, settings)),
+      .map((one) => companionTag(one, sources, settings)),
   ];
   for (const image of images)
     expect(tags).toContainEqual(expect.stringMatching(`${image.replace(/.*:/, '')}-[a-z]\\w+64$`));
