@@ -154,7 +154,7 @@ it('moves out, and its roles keep their passwords', async () => {
   const output = await type(moving, ['Move out'], { 'new.example.com': plain.address });
   const inPlain = async (script: string) => plain.sql(script);
   await inPlain(/To start them, run: (.*)/.exec(output)?.[1] ?? output);
-  await expectWhole(inPlain, { ...expected, ownsExtension: false });
+  await expectWhole(inPlain, { ...expected, ownsExtension: false, isPinned: false });
   const login = `postgresql://web:${web.password}@${plain.address}/shop`;
   expect(await outcomeOf(login, 'select note from notes')).toBe('of web');
 });

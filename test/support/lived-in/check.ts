@@ -13,6 +13,8 @@ export interface Expected {
   readonly isShared?: boolean;
   /** The extension that `shop` created is still its own. Not so after a dump by hand, or pg_upgrade. @default true */
   readonly ownsExtension?: boolean;
+  /** The pinned extension has its old version. A plain dump gives it the server's default version. @default true */
+  readonly isPinned?: boolean;
 }
 
 /** The answer is the first value of the statement's result, or `denied`. */
@@ -42,7 +44,6 @@ const definitions: Probe[] = [
   ['shop', "insert into products (code, name) values ('D', 'TEA') returning id", 'unique_violation'],
   ['shop', "insert into sales (product, day) values (9, '2025-01-01') returning id", 'foreign_key_violation'],
   ['shop', "insert into sales (product, day) values (1, '2030-01-01') returning id > 500", 'true'],
-  ['postgres', `select extversion from pg_extension where extname = '${pinned.name}'`, pinned.version],
   ['postgres', "select count(proconfig) from pg_proc where pronamespace = 'util'::regnamespace", '0'],
   [
     'postgres',
@@ -50,6 +51,12 @@ const definitions: Probe[] = [
     'search_path=public, util',
   ],
 ];
+
+function version({ isPinned = true }: Expected): Probe {
+  const wanted = isPinned ? `'${pinned.version}'` : 'default_version';
+  const statement = `select installed_version = ${wanted} from pg_available_extensions where name = '${pinned.name}'`;
+  return ['postgres', statement, 'true'];
+}
 
 function owners({ wasLoaded = false, ownsExtension = true }: Expected): Probe[] {
   const ours =
@@ -137,7 +144,7 @@ function answersSql(probes: readonly Probe[]): string {
 export async function expectWhole(run: RunSql, expected: Expected): Promise<void> {
   const { part, isShared = true } = expected;
   const probes = [
-    ...[...rows(part), ...definitions, ...owners(expected), ...rightsByHand],
+    ...[...rows(part), ...definitions, version(expected), ...owners(expected), ...rightsByHand],
     ...(isShared ? declaredRights : []),
     ...(part === 'whole' ? ofPackages : []),
   ];
