@@ -45,7 +45,7 @@ export const asIds: Form = {
 export const asFirewall: Form = {
   type: "readonly string[] | 'own'",
   fromText: (text) => (text.trim() === 'own' ? 'own' : asNames.fromText(text)),
-  inText: '. The networks are a [list](#lists-and-durations)',
+  inText: '. Write the networks as a [list](#lists-and-durations)',
   inCode: ". An example is `['10.0.1.0/24']`",
 };
 
@@ -56,7 +56,7 @@ export const asHosts: Form = {
     return Object.fromEntries(readList(text).map((ssh, index) => [index + 1, ssh]));
   },
   inText:
-    '. In a variable, write a JSON object, or the SSH targets of the servers 1, 2 and so on, such as `root@10.0.0.1 root@10.0.0.2 root@10.0.0.3`',
+    '. In a variable, write a JSON object, or list the SSH targets in the order of the servers, such as `root@10.0.0.1 root@10.0.0.2 root@10.0.0.3`',
   inCode: ". An example is `{ 1: 'root@10.0.0.1', 2: 'root@10.0.0.2', 3: 'root@10.0.0.3' }`",
 };
 

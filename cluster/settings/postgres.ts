@@ -1,12 +1,14 @@
 /** Rules for postgresql.conf: which settings are reserved, which need a restart, and how they are formatted. */
 import { readFileSync } from 'node:fs';
 import { readCount, respelled } from './duration.js';
+import { ownedReasons, recoveryTargetReason } from './owned-reasons.js';
 
 /** A setting that only the cluster sets, or only a deploy. */
 export interface OwnedSetting {
   readonly name: string;
   /** The cluster setting that sets it; undefined when the cluster does so by itself. */
   readonly setter: string | undefined;
+  /** In Markdown. */
   readonly reason: string;
 }
 
@@ -19,7 +21,7 @@ export const ownedSettings: readonly OwnedSetting[] = readFileSync(
   .flatMap((line) => {
     const [, name, setter, reason] = /^([a-z_]+) +(\w+) +(.*?)(?: -- .*)?$/.exec(line) ?? [];
     if (name === undefined || reason === undefined) return [];
-    return [{ name, setter: setter === 'cluster' ? undefined : setter, reason }];
+    return [{ name, setter: setter === 'cluster' ? undefined : setter, reason: ownedReasons.get(name) ?? reason }];
   });
 
 /** The extension's settings that users may tune. The others define a member's identity and file locations. */
@@ -31,16 +33,17 @@ export const tunableExtensionSettings = [
   'trailing_entries',
 ];
 
-/** Why users may not set `name`; undefined if they may. Every recovery target would end replay early. */
+/** Why users may not set `name`; undefined if they may. */
 export function ownedPostgresSetting(name: string): string | undefined {
-  if (name.startsWith('recovery_target')) return 'a standby replays everything';
+  if (name.startsWith('recovery_target')) return recoveryTargetReason;
   const [extension, setting = ''] = name.split('.');
   if (extension === 'pgraft' && !tunableExtensionSettings.includes(setting)) {
-    return `of pgraft only ${tunableExtensionSettings.join(', ')} are yours`;
+    return `of the settings of pgraft, you can change only ${tunableExtensionSettings.join(', ')}`;
   }
   const owned = ownedSettings.find((setting) => setting.name === name);
   if (owned === undefined || owned.setter === 'postgresSettings') return undefined;
-  return owned.setter === undefined ? owned.reason : `${owned.reason}; the setting ${owned.setter} adds others`;
+  const reason = owned.reason.replaceAll('`', '');
+  return owned.setter === undefined ? reason : `${reason}; you can add libraries with the setting ${owned.setter}`;
 }
 
 /** Why the cluster cannot run with this value; undefined if no reason is known. PostgreSQL checks the rest. */

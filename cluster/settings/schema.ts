@@ -86,7 +86,7 @@ const entries = {
     schema: hostsSettings,
     form: asHosts,
     description:
-      "The machine of each server, by the server's id from 1 to 9. Use this setting in place of `nodes` to run the servers on several machines",
+      "The machines on which the servers run, as an object that maps each server's id, from 1 to 9, to its machine. Use this setting in place of `nodes` to run the servers on several machines",
     see: 'hosts.md',
     propDefault: "all servers run on this machine's engine",
   },
@@ -95,7 +95,7 @@ const entries = {
     schema: firewallSetting,
     form: asFirewall,
     description:
-      "The addresses and CIDR ranges of the clients, in IPv4 or IPv6. The firewall that `provision` installs on the machines of `hosts` admits only these networks and the cluster's machines at the cluster's ports. Write `own` if you close those ports with a firewall of your own. A new cluster with `hosts` needs this setting",
+      "The IPv4 or IPv6 addresses and CIDR ranges from which clients may connect. The command `provision` installs a firewall on the machines of `hosts`, which lets only these networks and the cluster's own machines reach the cluster's ports. Write `own` if you protect those ports with a firewall of your own. A new cluster with `hosts` needs this setting",
     see: 'machines.md#the-firewall',
     propDefault: 'the cluster closes no port',
   },
@@ -104,7 +104,7 @@ const entries = {
     schema: preferredPrimarySetting,
     form: asNumberOrText,
     description:
-      'The id of the server that should be the primary, or the zone of `hosts` in which the primary should be. After a failover, the cluster moves the primary back there by a switchover, which ends open sessions',
+      'The id of the server that should be the primary. You can also name a zone, which is a group of machines in `hosts`. After a failover, the cluster moves the primary back there by itself, which ends the open sessions on the primary',
     propDefault: 'leadership stays where a failover has put it',
     see: '../guide/sites.md#prefer-a-primary',
   },
@@ -116,7 +116,7 @@ const entries = {
       .optional(),
     form: asIds,
     description:
-      'The ids of the servers that are meant for long queries. These servers neither vote nor confirm commits, and they have a URL of their own. Choose them from the servers of `nodes` or `hosts`',
+      'The ids of the servers that are meant for long queries. These servers are read-only and have a URL of their own. They do not vote in elections, and commits do not wait for them. Choose them from the servers of `nodes` or `hosts`',
     propDefault: 'every server votes',
     see: '../guide/report-replica.md',
     review: inVariable(reportVariable, 'no'),
@@ -126,7 +126,7 @@ const entries = {
     schema: prefix.default('pgraft'),
     form: asText,
     description:
-      "The cluster's name. The name of each of its Docker objects begins with the prefix, so that two clusters fit on one machine. If you change the prefix, you declare another cluster",
+      "The cluster's name. The names of its containers, volumes and other Docker objects begin with it, so that several clusters can share a machine. In your own stack, the default is made from the construct's id instead. Changing the prefix does not rename the cluster, but declares a different one",
     propDefault: "the construct's id, in small letters: `ShopDb` gives `shop-db`",
   },
   postgresPort: {
@@ -134,7 +134,7 @@ const entries = {
     schema: port.default(defaultPorts.postgres),
     form: asNumber,
     description:
-      'The port of the machine at which clients reach PostgreSQL on server 1. The other servers use the ports that follow it. With `hosts`, every server uses the same port',
+      'The port on the machine at which clients reach PostgreSQL on server 1. Server 2 uses the next port, and so on. With `hosts`, every server uses the same port',
     review: inPort('postgres', 'external'),
   },
   raftPort: {
@@ -142,14 +142,14 @@ const entries = {
     schema: port.default(defaultPorts.raft),
     form: asNumber,
     description:
-      'The port that server 1 uses for Raft, both in its container and on the machine. The other servers use the ports that follow it. With `hosts`, every server uses the same port. You cannot change this setting in a running cluster',
+      'The port at which server 1 exchanges Raft messages with the other servers, both in its container and on the machine. Server 2 uses the next port, and so on. With `hosts`, every server uses the same port. You cannot change this setting in a running cluster',
     review: inPort('raft', 'external'),
   },
   healthPort: {
     variable: 'PGRAFT_HEALTH_PORT',
     schema: port.optional(),
     form: asNumber,
-    description: `The port of the machine at which server 1 serves its health checks, its metrics and its status page. The other servers use the ports that follow it. With \`hosts\`, every server uses the same port. Without this setting, each server serves them at port ${portsInside.health}. That port can be reached only on the cluster's Docker network or, with \`hosts\`, at the address of the server's machine. Only a standalone cluster that \`start\` has created on the loopback publishes it by itself, at ports that were free then`,
+    description: `The port on the machine at which server 1 serves its health checks, its metrics and its status page. Server 2 uses the next port, and so on. With \`hosts\`, every server uses the same port. If you do not set it, each server uses port ${portsInside.health}. With \`hosts\`, you reach that port at the address of the server's machine. Without \`hosts\`, only containers on the cluster's Docker network can reach it. The exception is a new standalone cluster whose \`bindAddress\` is a loopback address such as 127.0.0.1: its first \`start\` picks free ports and publishes them`,
     see: 'health.md',
     review: inPort('health', 'external', 'unset'),
   },
@@ -158,7 +158,7 @@ const entries = {
     schema: bindAddress.default('127.0.0.1'),
     form: asText,
     description:
-      "The address of this machine on which Docker publishes the cluster's ports. With `hosts`, the setting applies only to the ports of the poolers and the exporter, and must be `127.0.0.1`, `0.0.0.0` or `machine`. The value `machine` stands for each machine's own `address`",
+      "The address of this machine on which Docker publishes the cluster's ports. With `hosts`, the setting applies only to the ports of the poolers and the exporter, and must be `127.0.0.1`, `0.0.0.0` or `machine`. With the value `machine`, each machine publishes those ports at the `address` that it has in `hosts`",
     review: inPort('postgres', 'ip'),
   },
   subnet: {
@@ -166,7 +166,7 @@ const entries = {
     schema: subnetSetting,
     form: asText,
     description:
-      "The IPv4 range of the cluster's Docker network, such as `172.30.7.0/24`. With `auto`, Docker chooses the range. A client elsewhere whose own address is in this range gets no answers",
+      "The IPv4 range of the cluster's Docker network, such as `172.30.7.0/24`. Choose a range that none of your networks uses, because a client on another machine cannot connect if its own address is in this range. With `auto`, Docker chooses the range",
     propDefault: "Docker's choice",
     see: 'hosts.md#the-subnet',
   },
@@ -222,7 +222,7 @@ const entries = {
     schema: wholeNumber(oldestVersion, newestVersion, 'a major version of PostgreSQL').default(defaultVersion),
     form: asNumber,
     description:
-      'The major version of PostgreSQL, which is 17 or 18. If you raise it, the deploy upgrades the data in place, and the cluster pauses for that. You cannot take the upgrade back',
+      'The major version of PostgreSQL, which is 17 or 18. If you raise it, the deploy upgrades the existing data, and reads and writes pause during that upgrade. You cannot undo the upgrade',
     see: '../guide/postgres-versions.md',
     review: {
       attribute: 'image',
@@ -233,7 +233,7 @@ const entries = {
     variable: 'PGRAFT_MAX_UPGRADE_PAUSE',
     schema: countOf('s', wholeNumber(1, 86_400, 'a duration such as 5m, or a time in seconds')).optional(),
     form: asNumberOrText,
-    description: `The longest pause that you accept for a major upgrade, in seconds. A deploy rehearses the upgrade first, and refuses it if the rehearsal shows a longer pause. Without this setting, the limit is ${defaultMaxUpgradePause} seconds`,
+    description: `The longest pause that you accept for a major upgrade, in seconds. A deploy first makes a trial run of the upgrade, and refuses to upgrade if that run shows a longer pause. Without this setting, the limit is ${defaultMaxUpgradePause} seconds`,
     propDefault: String(defaultMaxUpgradePause),
     see: '../guide/postgres-versions.md',
   },
@@ -241,7 +241,7 @@ const entries = {
     variable: 'PGRAFT_UPGRADE_WITHOUT_BACKUP',
     schema: flag.optional(),
     form: asFlag,
-    description: 'Whether a deploy may make a major upgrade although the cluster does not have the setting `backup`',
+    description: 'Whether a deploy may upgrade to a new major version of PostgreSQL although the cluster makes no backups',
     propDefault: 'false',
     see: '../guide/postgres-versions.md',
   },
@@ -250,7 +250,7 @@ const entries = {
     schema: postgresRelease.optional(),
     form: asText,
     description:
-      "The oldest release of PostgreSQL that the servers' image may have, such as `17.12-0+deb13u1`. The command `update-postgres` finds the newest release, and in a standalone cluster also requests it for the next deploy",
+      "The oldest minor release of PostgreSQL that the servers may run, written as the version of Debian's package, such as `17.12-0+deb13u1`. Raise it to update PostgreSQL. The command `update-postgres` prints the newest release. In a standalone cluster, that command also saves the value for the next deploy",
     propDefault: 'the image keeps the release that it was first built with',
     // without the label, withReleases() shows the running release
     review: inLabel(releaseLabel),
@@ -270,7 +270,7 @@ const entries = {
     schema: imageRepositorySetting,
     form: asText,
     description:
-      'A repository in your registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there. It builds and pushes only the images that the repository lacks',
+      'A repository in your Docker registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there. It builds and pushes only the images that the repository lacks',
     propDefault: 'each cluster builds its images',
     see: '../guide/images.md#images-from-your-registry',
   },
@@ -286,7 +286,7 @@ const entries = {
     schema: flag.optional(),
     form: asFlag,
     description:
-      'Whether consumers can read the changes of your data by logical decoding. Their failover slots move with the primary. If you change this setting, the deploy replaces the servers one by one',
+      'Whether programs such as Debezium, called consumers, can stream the changes of your data by logical replication. A consumer keeps its position after a failover if its replication slot has the option `failover`. If you change this setting, the deploy replaces the servers one by one',
     propDefault: 'false',
     see: '../guide/change-streams.md',
     review: inVariable('PGRAFT_LOGICAL_REPLICATION', 'off'),
@@ -296,7 +296,7 @@ const entries = {
     schema: wholeNumber(1, 1000, 'the number of consumers').optional(),
     form: asNumber,
     description:
-      "The number of replication slots, and of replication connections, that are reserved for consumers other than the cluster's own servers. It must be from 1 to 1000. If you change this setting, the deploy replaces the servers one by one",
+      "The number of consumers for which the cluster reserves a replication slot and a replication connection, from 1 to 1000. The cluster's own servers do not count towards it. If you change this setting, the deploy replaces the servers one by one",
     propDefault: 'consumers may have 20 slots, and share 20 connections with the standbys',
     see: '../guide/change-streams.md#how-many-consumers',
     review: inVariable('PGRAFT_MAX_CONSUMERS', 'unset'),
@@ -306,7 +306,7 @@ const entries = {
     schema: wholeNumber(5, 1000, 'the rate in MB a second').optional(),
     form: asNumber,
     description:
-      'The highest rate at which a clone, a rewind or a restore may copy data, from 5 to 1000 MB a second. The limit is lifted while writes have to wait for that clone or rewind. If you change this setting, the deploy replaces the servers one by one',
+      'The highest rate at which a server may copy data from the primary or from a backup, from 5 to 1000 MB a second. It applies when a server gets a complete new copy (a clone), is repaired after a failover (a rewind), or is restored. The limit is lifted while writes have to wait for a clone or a rewind. If you change this setting, the deploy replaces the servers one by one',
     propDefault: 'no limit',
     see: '../guide/operate.md#limit-the-rate-of-copies',
     review: inVariable('PGRAFT_MAX_COPY_RATE', 'no limit'),
@@ -316,7 +316,7 @@ const entries = {
     schema: rolesSettings,
     form: asByName('PgraftRole', '{"shop": {}, "analyst": {"readOnly": ["shop"]}}'),
     description:
-      'The roles that a deploy creates, by name. Each role gets a generated password. A deploy leaves alone any role that is not listed',
+      'The PostgreSQL roles (users and groups) that a deploy creates, by name. Each role that logs in by password gets a generated one. A deploy leaves alone any role that is not listed',
     see: 'roles.md',
   },
   databases: {
@@ -347,7 +347,7 @@ const entries = {
     schema: backupSettings,
     form: asFeature('PgraftBackup', '{"schedule": "02:00", "days": 14}'),
     description:
-      'Whether and how the cluster makes backups, from which you can restore the data to a point in time. A new cluster with `hosts` needs either `s3` and `recipients`, or the value `false`',
+      'Whether and how the cluster makes backups, from which you can restore the data to a point in time. A new cluster with `hosts` needs an object with `s3` (the bucket) and `recipients` (the public keys for which the backups are encrypted), or `false` to run without backups',
     see: '../guide/backups.md',
   },
   standbyOf: {
@@ -355,7 +355,7 @@ const entries = {
     schema: standbySettings,
     form: asStandby,
     description:
-      'The cluster of which this one is a standby cluster. This cluster then replays the archive of that cluster from the backup store, and serves only reads until you promote it. If this cluster already has data of its own, it begins to follow only after you run the command `follow`',
+      "Makes this cluster a standby cluster, which is a read-only copy of the cluster that you name here. The copy is kept up to date from the other cluster's backups and archived WAL. It accepts writes only after you run the command `promote`. If this cluster already has data of its own, it becomes a copy only after you run the command `follow`",
     see: '../guide/sites.md#a-standby-cluster',
   },
   pooler: {
@@ -363,14 +363,14 @@ const entries = {
     schema: poolerSettings,
     form: asFeature('PgraftPooler', '{"port": 6432, "sessionPort": 6777, "connections": 20}'),
     description:
-      'Whether and how the cluster runs poolers. They give clients a session address that passes connections on to the primary, and transaction pools for writes and for reads. With `hosts`, each machine has its own poolers, which are lost with that machine, so put a load balancer in front of them',
+      'Whether and how the cluster runs poolers, which are proxies that lead each client to the right server. They offer one address that gives each client its own connection to the primary, and two addresses at which clients share a pool of connections, one for writes and one for reads. With `hosts`, each machine has its own poolers, which fail with that machine, so put a load balancer in front of them',
     see: 'pooler.md',
   },
   exporter: {
     variable: 'PGRAFT_EXPORTER',
     schema: exporterSettings,
     form: asFeature('PgraftExporter', '{"port": 9187}'),
-    description: "Whether and how the cluster gives Prometheus the metrics of each server's PostgreSQL",
+    description: "Whether and how the cluster runs an exporter, a container that gives Prometheus the metrics of each server's PostgreSQL",
     see: '../guide/monitoring.md',
   },
   heartbeat: {
@@ -378,7 +378,7 @@ const entries = {
     schema: heartbeatSetting,
     form: asText,
     description:
-      'The name of the environment variable that holds the URL of the heartbeat. The cluster calls that URL every minute while it is well. The name must be the prefix in capitals, followed by `_HEARTBEAT_URL`, such as `SHOP_DB_HEARTBEAT_URL` for `shop-db`',
+      'The name of an environment variable that holds a URL of your monitoring service. The cluster calls that URL every minute while it is healthy, so the service can raise an alarm when the calls stop. The name must be the prefix in capitals, followed by `_HEARTBEAT_URL`, such as `SHOP_DB_HEARTBEAT_URL` for `shop-db`',
     propDefault: 'no calls',
     see: '../guide/monitoring.md#a-heartbeat',
   },
@@ -405,7 +405,7 @@ const entries = {
     schema: flag.optional(),
     form: asFlag,
     description:
-      'Whether the volumes are protected from being deleted. They are by default if the cluster has `hosts`, unless it is a copy from `restore --as`. Neither a destroy nor a change of your code can delete them, except that a deploy which shrinks the cluster deletes the volumes of the servers that leave. The protection lasts until a deploy has turned it off. If you delete the construct of a protected cluster, the deploy stops the servers and then fails to delete the volumes, so the data stays',
+      'Whether the Docker volumes with the data are protected from being deleted. The protection is on by default with `hosts`, except in a copy that `restore --as` has made. It lasts until you have deployed `protectData: false`. Until then, neither a destroy nor a change of your code can delete the volumes. The exception is a deploy that shrinks the cluster, which deletes the volumes of the servers that leave. If you delete the construct of a protected cluster and Terraform applies that, the servers are stopped, but the data stays',
     propDefault: 'true with `hosts`, and otherwise false',
     see: '../guide/operate.md#protect-the-data',
   },
@@ -413,7 +413,7 @@ const entries = {
     variable: 'PGRAFT_SHRINK_BELOW_MAJORITY',
     schema: flag.default(false),
     form: asFlag,
-    description: 'Whether one deploy may remove a majority of the servers, together with their volumes',
+    description: 'Whether one deploy may remove a majority of the servers together with their volumes, as when you go from three servers to one. Without this setting, you have to shrink the cluster in smaller steps',
   },
   dockerProvider: {
     variable: 'PGRAFT_DOCKER_PROVIDER',
@@ -422,7 +422,7 @@ const entries = {
       .default('registry'),
     form: asText,
     description:
-      "The Docker provider that Terraform uses for a new standalone cluster. `registry` is the real provider, which can also come from conda-forge. `embedded` is this project's own provider, which setup.mjs chooses only as a last resort. An existing cluster keeps its provider",
+      "The Docker provider that Terraform uses for a new standalone cluster. The construct has no such prop. `registry` is the usual provider, kreuzwerker/docker, from Terraform's registry or from conda-forge. `embedded` is this project's own provider, which the setup chooses only if it cannot get the usual one. An existing cluster keeps its provider",
     isStandaloneOnly: true,
   },
 } satisfies Record<string, Setting>;

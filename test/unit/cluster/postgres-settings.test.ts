@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { ownedReasons } from '../../../cluster/settings/owned-reasons.js';
 import {
   reloadableLines,
   declaredLimits,
@@ -51,6 +52,15 @@ describe('PostgreSQL settings', () => {
     ...['include', 'include_dir', 'include_if_exists', 'pgraft.node_id', 'pgraft.key_file', 'pgraft.of_tomorrow'],
   ])('%s belongs to the cluster', (name) => {
     expect(ownedPostgresSetting(name)).toBeTypeOf('string');
+  });
+
+  it('that the servers refuse each have a reason for the settings page, and no other setting has one', () => {
+    expect([...ownedReasons.keys()].sort()).toEqual(ownedSettings.map(({ name }) => name).sort());
+  });
+
+  it('that are refused name the setting to use instead, without Markdown', () => {
+    expect(ownedPostgresSetting('port')).toBe('you choose the port for clients with the setting postgresPort');
+    expect(ownedPostgresSetting('shared_preload_libraries')).toContain('with the setting preloadLibraries');
   });
 
   it('of the extension are all decided: four are the user’s, the others belong to the cluster', () => {

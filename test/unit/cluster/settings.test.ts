@@ -253,11 +253,11 @@ describe('bad settings are refused with value, source, cause and fix:', () => {
     };
     const from = 'PGRAFT_POSTGRES_SETTINGS, environment';
     expect(fromEnvironment({ PGRAFT_POSTGRES_SETTINGS: JSON.stringify(settings) })).toEqual([
-      `postgresSettings "fsync" = "off" (${from}): belongs to the cluster (acknowledged writes must survive a crash); remove it`,
+      `postgresSettings "fsync" = "off" (${from}): belongs to the cluster (a crash could lose or damage committed data if this protection were off); remove it`,
       `postgresSettings "Work Mem" = "1" (${from}): not the name of a PostgreSQL setting; write it as in postgresql.conf`,
       `postgresSettings "search_path" = "a\\nb" (${from}): has a control character; write the value on one line`,
       `postgresSettings "x" = [1] (${from}): not text, a number, true or false; write the value as in postgresql.conf`,
-      `postgresSettings "pgraft.name" = "x" (${from}): belongs to the cluster (of pgraft only election_timeout, heartbeat_interval, replay_target, snapshot_threshold, trailing_entries are yours); remove it`,
+      `postgresSettings "pgraft.name" = "x" (${from}): belongs to the cluster (of the settings of pgraft, you can change only election_timeout, heartbeat_interval, replay_target, snapshot_threshold, trailing_entries); remove it`,
     ]);
   });
 
