@@ -8,68 +8,73 @@ export interface PgraftSettings {
    */
   readonly nodes?: number | undefined;
   /**
-   * The machine of each server, by the server's id from 1 to 9. Use this setting in place of `nodes` to run the servers
-   * on several machines. An example is `{ 1: 'root@10.0.0.1', 2: 'root@10.0.0.2', 3: 'root@10.0.0.3' }`.
+   * The machines on which the servers run, as an object that maps each server's id, from 1 to 9, to its machine. Use
+   * this setting in place of `nodes` to run the servers on several machines. An example is `{ 1: 'root@10.0.0.1', 2:
+   * 'root@10.0.0.2', 3: 'root@10.0.0.3' }`.
    * @default - all servers run on this machine's engine
    */
   readonly hosts?: Readonly<Record<number, string | PgraftHost>> | undefined;
   /**
-   * The addresses and CIDR ranges of the clients, in IPv4 or IPv6. The firewall that `provision` installs on the
-   * machines of `hosts` admits only these networks and the cluster's machines at the cluster's ports. Write `own` if
-   * you close those ports with a firewall of your own. A new cluster with `hosts` needs this setting. An example is
-   * `['10.0.1.0/24']`.
+   * The IPv4 or IPv6 addresses and CIDR ranges from which clients may connect. The command `provision` installs a
+   * firewall on the machines of `hosts`, which lets only these networks and the cluster's own machines reach the
+   * cluster's ports. Write `own` if you protect those ports with a firewall of your own. A new cluster with `hosts`
+   * needs this setting. An example is `['10.0.1.0/24']`.
    * @default - the cluster closes no port
    */
   readonly firewall?: readonly string[] | 'own' | undefined;
   /**
-   * The id of the server that should be the primary, or the zone of `hosts` in which the primary should be. After a
-   * failover, the cluster moves the primary back there by a switchover, which ends open sessions.
+   * The id of the server that should be the primary. You can also name a zone, which is a group of machines in `hosts`.
+   * After a failover, the cluster moves the primary back there by itself, which ends the open sessions on the primary.
    * @default - leadership stays where a failover has put it
    */
   readonly preferredPrimary?: number | string | undefined;
   /**
-   * The ids of the servers that are meant for long queries. These servers neither vote nor confirm commits, and they
-   * have a URL of their own. Choose them from the servers of `nodes` or `hosts`. An example is `[4]`.
+   * The ids of the servers that are meant for long queries. These servers are read-only and have a URL of their own.
+   * They do not vote in elections, and commits do not wait for them. Choose them from the servers of `nodes` or
+   * `hosts`. An example is `[4]`.
    * @default - every server votes
    */
   readonly reportReplicas?: readonly number[] | undefined;
   /**
-   * The cluster's name. The name of each of its Docker objects begins with the prefix, so that two clusters fit on one
-   * machine. If you change the prefix, you declare another cluster.
+   * The cluster's name. The names of its containers, volumes and other Docker objects begin with it, so that several
+   * clusters can share a machine. In your own stack, the default is made from the construct's id instead. Changing the
+   * prefix does not rename the cluster, but declares a different one.
    * @default - the construct's id, in small letters: `ShopDb` gives `shop-db`
    */
   readonly prefix?: string | undefined;
   /**
-   * The port of the machine at which clients reach PostgreSQL on server 1. The other servers use the ports that follow
-   * it. With `hosts`, every server uses the same port.
+   * The port on the machine at which clients reach PostgreSQL on server 1. Server 2 uses the next port, and so on. With
+   * `hosts`, every server uses the same port.
    * @default 5432
    */
   readonly postgresPort?: number | undefined;
   /**
-   * The port that server 1 uses for Raft, both in its container and on the machine. The other servers use the ports
-   * that follow it. With `hosts`, every server uses the same port. You cannot change this setting in a running cluster.
+   * The port at which server 1 exchanges Raft messages with the other servers, both in its container and on the
+   * machine. Server 2 uses the next port, and so on. With `hosts`, every server uses the same port. You cannot change
+   * this setting in a running cluster.
    * @default 7001
    */
   readonly raftPort?: number | undefined;
   /**
-   * The port of the machine at which server 1 serves its health checks, its metrics and its status page. The other
-   * servers use the ports that follow it. With `hosts`, every server uses the same port. Without this setting, each
-   * server serves them at port 8008. That port can be reached only on the cluster's Docker network or, with `hosts`, at
-   * the address of the server's machine. Only a standalone cluster that `start` has created on the loopback publishes
-   * it by itself, at ports that were free then.
+   * The port on the machine at which server 1 serves its health checks, its metrics and its status page. Server 2 uses
+   * the next port, and so on. With `hosts`, every server uses the same port. If you do not set it, each server uses
+   * port 8008. With `hosts`, you reach that port at the address of the server's machine. Without `hosts`, only
+   * containers on the cluster's Docker network can reach it. The exception is a new standalone cluster whose
+   * `bindAddress` is a loopback address such as 127.0.0.1: its first `start` picks free ports and publishes them.
    * @default - none
    */
   readonly healthPort?: number | undefined;
   /**
    * The address of this machine on which Docker publishes the cluster's ports. With `hosts`, the setting applies only
-   * to the ports of the poolers and the exporter, and must be `127.0.0.1`, `0.0.0.0` or `machine`. The value `machine`
-   * stands for each machine's own `address`.
+   * to the ports of the poolers and the exporter, and must be `127.0.0.1`, `0.0.0.0` or `machine`. With the value
+   * `machine`, each machine publishes those ports at the `address` that it has in `hosts`.
    * @default 127.0.0.1
    */
   readonly bindAddress?: string | undefined;
   /**
-   * The IPv4 range of the cluster's Docker network, such as `172.30.7.0/24`. With `auto`, Docker chooses the range. A
-   * client elsewhere whose own address is in this range gets no answers.
+   * The IPv4 range of the cluster's Docker network, such as `172.30.7.0/24`. Choose a range that none of your networks
+   * uses, because a client on another machine cannot connect if its own address is in this range. With `auto`, Docker
+   * chooses the range.
    * @default - Docker's choice
    */
   readonly subnet?: string | undefined;
@@ -104,25 +109,26 @@ export interface PgraftSettings {
    */
   readonly packages?: readonly string[] | undefined;
   /**
-   * The major version of PostgreSQL, which is 17 or 18. If you raise it, the deploy upgrades the data in place, and the
-   * cluster pauses for that. You cannot take the upgrade back.
+   * The major version of PostgreSQL, which is 17 or 18. If you raise it, the deploy upgrades the existing data, and
+   * reads and writes pause during that upgrade. You cannot undo the upgrade.
    * @default 17
    */
   readonly postgresVersion?: number | undefined;
   /**
-   * The longest pause that you accept for a major upgrade, in seconds. A deploy rehearses the upgrade first, and
-   * refuses it if the rehearsal shows a longer pause. Without this setting, the limit is 60 seconds.
+   * The longest pause that you accept for a major upgrade, in seconds. A deploy first makes a trial run of the upgrade,
+   * and refuses to upgrade if that run shows a longer pause. Without this setting, the limit is 60 seconds.
    * @default - 60
    */
   readonly maxUpgradePause?: number | string | undefined;
   /**
-   * Whether a deploy may make a major upgrade although the cluster does not have the setting `backup`.
+   * Whether a deploy may upgrade to a new major version of PostgreSQL although the cluster makes no backups.
    * @default - false
    */
   readonly upgradeWithoutBackup?: boolean | undefined;
   /**
-   * The oldest release of PostgreSQL that the servers' image may have, such as `17.12-0+deb13u1`. The command
-   * `update-postgres` finds the newest release, and in a standalone cluster also requests it for the next deploy.
+   * The oldest minor release of PostgreSQL that the servers may run, written as the version of Debian's package, such
+   * as `17.12-0+deb13u1`. Raise it to update PostgreSQL. The command `update-postgres` prints the newest release. In a
+   * standalone cluster, that command also saves the value for the next deploy.
    * @default - the image keeps the release that it was first built with
    */
   readonly postgresRelease?: string | undefined;
@@ -133,8 +139,8 @@ export interface PgraftSettings {
    */
   readonly patchDate?: string | undefined;
   /**
-   * A repository in your registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from there. It
-   * builds and pushes only the images that the repository lacks.
+   * A repository in your Docker registry, such as `registry.example.com/team/pgraft`. A deploy pulls the images from
+   * there. It builds and pushes only the images that the repository lacks.
    * @default - each cluster builds its images
    */
   readonly imageRepository?: string | undefined;
@@ -145,28 +151,30 @@ export interface PgraftSettings {
    */
   readonly postgresSettings?: Readonly<Record<string, string | number | boolean>> | undefined;
   /**
-   * Whether consumers can read the changes of your data by logical decoding. Their failover slots move with the
-   * primary. If you change this setting, the deploy replaces the servers one by one.
+   * Whether programs such as Debezium, called consumers, can stream the changes of your data by logical replication. A
+   * consumer keeps its position after a failover if its replication slot has the option `failover`. If you change this
+   * setting, the deploy replaces the servers one by one.
    * @default - false
    */
   readonly logicalReplication?: boolean | undefined;
   /**
-   * The number of replication slots, and of replication connections, that are reserved for consumers other than the
-   * cluster's own servers. It must be from 1 to 1000. If you change this setting, the deploy replaces the servers one
-   * by one.
+   * The number of consumers for which the cluster reserves a replication slot and a replication connection, from 1 to
+   * 1000. The cluster's own servers do not count towards it. If you change this setting, the deploy replaces the
+   * servers one by one.
    * @default - consumers may have 20 slots, and share 20 connections with the standbys
    */
   readonly maxConsumers?: number | undefined;
   /**
-   * The highest rate at which a clone, a rewind or a restore may copy data, from 5 to 1000 MB a second. The limit is
-   * lifted while writes have to wait for that clone or rewind. If you change this setting, the deploy replaces the
-   * servers one by one.
+   * The highest rate at which a server may copy data from the primary or from a backup, from 5 to 1000 MB a second. It
+   * applies when a server gets a complete new copy (a clone), is repaired after a failover (a rewind), or is restored.
+   * The limit is lifted while writes have to wait for a clone or a rewind. If you change this setting, the deploy
+   * replaces the servers one by one.
    * @default - no limit
    */
   readonly maxCopyRate?: number | undefined;
   /**
-   * The roles that a deploy creates, by name. Each role gets a generated password. A deploy leaves alone any role that
-   * is not listed.
+   * The PostgreSQL roles (users and groups) that a deploy creates, by name. Each role that logs in by password gets a
+   * generated one. A deploy leaves alone any role that is not listed.
    * @default - none
    */
   readonly roles?: Readonly<Record<string, PgraftRole>> | undefined;
@@ -189,34 +197,36 @@ export interface PgraftSettings {
   readonly allowFrom?: readonly string[] | undefined;
   /**
    * Whether and how the cluster makes backups, from which you can restore the data to a point in time. A new cluster
-   * with `hosts` needs either `s3` and `recipients`, or the value `false`. Write `true` to use the defaults.
+   * with `hosts` needs an object with `s3` (the bucket) and `recipients` (the public keys for which the backups are
+   * encrypted), or `false` to run without backups. Write `true` to use the defaults.
    * @default - none
    */
   readonly backup?: boolean | PgraftBackup | undefined;
   /**
-   * The cluster of which this one is a standby cluster. This cluster then replays the archive of that cluster from the
-   * backup store, and serves only reads until you promote it. If this cluster already has data of its own, it begins to
-   * follow only after you run the command `follow`.
+   * Makes this cluster a standby cluster, which is a read-only copy of the cluster that you name here. The copy is kept
+   * up to date from the other cluster's backups and archived WAL. It accepts writes only after you run the command
+   * `promote`. If this cluster already has data of its own, it becomes a copy only after you run the command `follow`.
    * @default - none
    */
   readonly standbyOf?: PgraftStandby | undefined;
   /**
-   * Whether and how the cluster runs poolers. They give clients a session address that passes connections on to the
-   * primary, and transaction pools for writes and for reads. With `hosts`, each machine has its own poolers, which are
-   * lost with that machine, so put a load balancer in front of them. Write `true` to use the defaults.
+   * Whether and how the cluster runs poolers, which are proxies that lead each client to the right server. They offer
+   * one address that gives each client its own connection to the primary, and two addresses at which clients share a
+   * pool of connections, one for writes and one for reads. With `hosts`, each machine has its own poolers, which fail
+   * with that machine, so put a load balancer in front of them. Write `true` to use the defaults.
    * @default - none
    */
   readonly pooler?: boolean | PgraftPooler | undefined;
   /**
-   * Whether and how the cluster gives Prometheus the metrics of each server's PostgreSQL. Write `true` to use the
-   * defaults.
+   * Whether and how the cluster runs an exporter, a container that gives Prometheus the metrics of each server's
+   * PostgreSQL. Write `true` to use the defaults.
    * @default - none
    */
   readonly exporter?: boolean | PgraftExporter | undefined;
   /**
-   * The name of the environment variable that holds the URL of the heartbeat. The cluster calls that URL every minute
-   * while it is well. The name must be the prefix in capitals, followed by `_HEARTBEAT_URL`, such as
-   * `SHOP_DB_HEARTBEAT_URL` for `shop-db`.
+   * The name of an environment variable that holds a URL of your monitoring service. The cluster calls that URL every
+   * minute while it is healthy, so the service can raise an alarm when the calls stop. The name must be the prefix in
+   * capitals, followed by `_HEARTBEAT_URL`, such as `SHOP_DB_HEARTBEAT_URL` for `shop-db`.
    * @default - no calls
    */
   readonly heartbeat?: string | undefined;
@@ -233,16 +243,17 @@ export interface PgraftSettings {
    */
   readonly requireTls?: boolean | undefined;
   /**
-   * Whether the volumes are protected from being deleted. They are by default if the cluster has `hosts`, unless it is
-   * a copy from `restore --as`. Neither a destroy nor a change of your code can delete them, except that a deploy which
-   * shrinks the cluster deletes the volumes of the servers that leave. The protection lasts until a deploy has turned
-   * it off. If you delete the construct of a protected cluster, the deploy stops the servers and then fails to delete
-   * the volumes, so the data stays.
+   * Whether the Docker volumes with the data are protected from being deleted. The protection is on by default with
+   * `hosts`, except in a copy that `restore --as` has made. It lasts until you have deployed `protectData: false`.
+   * Until then, neither a destroy nor a change of your code can delete the volumes. The exception is a deploy that
+   * shrinks the cluster, which deletes the volumes of the servers that leave. If you delete the construct of a
+   * protected cluster and Terraform applies that, the servers are stopped, but the data stays.
    * @default - true with `hosts`, and otherwise false
    */
   readonly protectData?: boolean | undefined;
   /**
-   * Whether one deploy may remove a majority of the servers, together with their volumes.
+   * Whether one deploy may remove a majority of the servers together with their volumes, as when you go from three
+   * servers to one. Without this setting, you have to shrink the cluster in smaller steps.
    * @default false
    */
   readonly shrinkBelowMajority?: boolean | undefined;
@@ -401,7 +412,8 @@ export interface PgraftHost {
   readonly zone?: string | undefined;
   /**
    * `leaving` removes the server and its data from a machine that answers. `lost` gives up a dead machine without
-   * asking it. Delete the line after that deploy.
+   * asking it. Delete the line of a leaving machine after that deploy, and that of a lost one once it is wiped or gone
+   * for good.
    * @default - the machine has a server
    */
   readonly state?: 'leaving' | 'lost' | undefined;

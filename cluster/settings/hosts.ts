@@ -48,7 +48,7 @@ export const hostSettings = objectLike('"root@10.0.0.1", or {"ssh": "root@db1", 
     .meta({
       title: "'leaving' | 'lost'",
       description:
-        '`leaving` removes the server and its data from a machine that answers. `lost` gives up a dead machine without asking it. Delete the line after that deploy',
+        '`leaving` removes the server and its data from a machine that answers. `lost` gives up a dead machine without asking it. Delete the line of a leaving machine after that deploy, and that of a lost one once it is wiped or gone for good',
       propDefault: 'the machine has a server',
     }),
 }).meta({ title: 'PgraftHost', description: 'A machine with Docker and sshd' });

@@ -1,6 +1,5 @@
 /** Generates docs/reference/settings.md from the settings schema. Pure. */
-import { recoveryTargetReason } from './owned-reasons.js';
-import { ownedSettings, tunableExtensionSettings, type OwnedSetting } from './postgres.js';
+import { ownedSettings, recoveryTargetReason, tunableExtensionSettings, type OwnedSetting } from './postgres.js';
 import { defaultOf, settingNames, settingTable, type Key } from './schema.js';
 
 /** The page in Markdown, before formatting. */
@@ -43,7 +42,7 @@ export function settingsPage(): string {
       `The extension pgraft, which runs Raft in each server, has settings too. Of those, you can change only ${tunableExtensionSettings.map((name) => `\`pgraft.${name}\``).join(', ')}.`,
     ]),
     '## Buffers and WAL',
-    "You do not have to set `shared_buffers` or the limits of the WAL. Each server chooses `shared_buffers` when it starts, and adapts the limits of its WAL while it runs. If you set one of these values in `postgresSettings`, the servers use your value, and still choose the other values themselves.",
+    'You do not have to set `shared_buffers` or the limits of the WAL. Each server chooses `shared_buffers` when it starts, and adapts the limits of its WAL while it runs. If you set one of these values in `postgresSettings`, the servers use your value, and still choose the other values themselves.',
     'The values depend on whether a server has _a machine of its own_. It has one if you have set `hosts` and have not set `memory`, and if none of the machines ran a server of another cluster when this cluster was created. A server chooses `shared_buffers` as follows:',
     list([
       "If you have set `memory`, the server takes a quarter of that limit. It never takes more than half of the machine's memory divided by the number of servers.",

@@ -1,14 +1,12 @@
 /** Rules for postgresql.conf: which settings are reserved, which need a restart, and how they are formatted. */
 import { readFileSync } from 'node:fs';
 import { readCount, respelled } from './duration.js';
-import { ownedReasons, recoveryTargetReason } from './owned-reasons.js';
 
 /** A setting that only the cluster sets, or only a deploy. */
 export interface OwnedSetting {
   readonly name: string;
   /** The cluster setting that sets it; undefined when the cluster does so by itself. */
   readonly setter: string | undefined;
-  /** In Markdown. */
   readonly reason: string;
 }
 
@@ -21,7 +19,7 @@ export const ownedSettings: readonly OwnedSetting[] = readFileSync(
   .flatMap((line) => {
     const [, name, setter, reason] = /^([a-z_]+) +(\w+) +(.*?)(?: -- .*)?$/.exec(line) ?? [];
     if (name === undefined || reason === undefined) return [];
-    return [{ name, setter: setter === 'cluster' ? undefined : setter, reason: ownedReasons.get(name) ?? reason }];
+    return [{ name, setter: setter === 'cluster' ? undefined : setter, reason }];
   });
 
 /** The extension's settings that users may tune. The others define a member's identity and file locations. */
@@ -33,6 +31,9 @@ export const tunableExtensionSettings = [
   'trailing_entries',
 ];
 
+/** For every setting whose name begins with `recovery_target`. */
+export const recoveryTargetReason = 'a standby must replay all of the WAL, and a recovery target would stop it early';
+
 /** Why users may not set `name`; undefined if they may. */
 export function ownedPostgresSetting(name: string): string | undefined {
   if (name.startsWith('recovery_target')) return recoveryTargetReason;
@@ -42,8 +43,8 @@ export function ownedPostgresSetting(name: string): string | undefined {
   }
   const owned = ownedSettings.find((setting) => setting.name === name);
   if (owned === undefined || owned.setter === 'postgresSettings') return undefined;
-  const reason = owned.reason.replaceAll('`', '');
-  return owned.setter === undefined ? reason : `${reason}; you can add libraries with the setting ${owned.setter}`;
+  const { reason, setter } = owned;
+  return setter === undefined ? reason : `${reason}; you can add libraries with the setting ${setter}`;
 }
 
 /** Why the cluster cannot run with this value; undefined if no reason is known. PostgreSQL checks the rest. */

@@ -241,7 +241,8 @@ const entries = {
     variable: 'PGRAFT_UPGRADE_WITHOUT_BACKUP',
     schema: flag.optional(),
     form: asFlag,
-    description: 'Whether a deploy may upgrade to a new major version of PostgreSQL although the cluster makes no backups',
+    description:
+      'Whether a deploy may upgrade to a new major version of PostgreSQL although the cluster makes no backups',
     propDefault: 'false',
     see: '../guide/postgres-versions.md',
   },
@@ -370,7 +371,8 @@ const entries = {
     variable: 'PGRAFT_EXPORTER',
     schema: exporterSettings,
     form: asFeature('PgraftExporter', '{"port": 9187}'),
-    description: "Whether and how the cluster runs an exporter, a container that gives Prometheus the metrics of each server's PostgreSQL",
+    description:
+      "Whether and how the cluster runs an exporter, a container that gives Prometheus the metrics of each server's PostgreSQL",
     see: '../guide/monitoring.md',
   },
   heartbeat: {
@@ -413,7 +415,8 @@ const entries = {
     variable: 'PGRAFT_SHRINK_BELOW_MAJORITY',
     schema: flag.default(false),
     form: asFlag,
-    description: 'Whether one deploy may remove a majority of the servers together with their volumes, as when you go from three servers to one. Without this setting, you have to shrink the cluster in smaller steps',
+    description:
+      'Whether one deploy may remove a majority of the servers together with their volumes, as when you go from three servers to one. Without this setting, you have to shrink the cluster in smaller steps',
   },
   dockerProvider: {
     variable: 'PGRAFT_DOCKER_PROVIDER',

@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ownedReasons } from '../../../cluster/settings/owned-reasons.js';
 import {
   reloadableLines,
   declaredLimits,
@@ -54,11 +53,7 @@ describe('PostgreSQL settings', () => {
     expect(ownedPostgresSetting(name)).toBeTypeOf('string');
   });
 
-  it('that the servers refuse each have a reason for the settings page, and no other setting has one', () => {
-    expect([...ownedReasons.keys()].sort()).toEqual(ownedSettings.map(({ name }) => name).sort());
-  });
-
-  it('that are refused name the setting to use instead, without Markdown', () => {
+  it('that are refused name the setting to use instead', () => {
     expect(ownedPostgresSetting('port')).toBe('you choose the port for clients with the setting postgresPort');
     expect(ownedPostgresSetting('shared_preload_libraries')).toContain('with the setting preloadLibraries');
   });
