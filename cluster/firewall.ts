@@ -15,6 +15,11 @@ export interface Admission {
   readonly clientPorts: readonly number[];
   /** The ports that admit no client, which are Raft's. */
   readonly machinePorts: readonly number[];
+  /**
+   * The addresses of lost machines, which reach only Raft's ports. Servers that return after a recovery learn there that
+   * they are replaced, and would otherwise accept writes for ever (safety.md R38). @default - there are none
+   */
+  readonly lost?: readonly string[] | undefined;
 }
 
 /**
@@ -46,6 +51,7 @@ export function widened(one: Admission, other: Admission = one): Admission {
     networks: [...one.networks, ...other.networks],
     clientPorts: [...one.clientPorts, ...other.clientPorts],
     machinePorts: [...one.machinePorts, ...other.machinePorts],
+    lost: [...(one.lost ?? []), ...(other.lost ?? [])],
   });
 }
 
@@ -54,12 +60,16 @@ export function isSameAdmission(one: Admission | undefined, other: Admission | u
   return isDeepStrictEqual(one && canonical(one), other && canonical(other));
 }
 
-function canonical({ machines, networks, clientPorts, machinePorts }: Admission): Admission {
+function canonical({ machines, networks, clientPorts, machinePorts, lost = [] }: Admission): Admission {
+  const sorted = (addresses: readonly string[]) =>
+    [...new Set(addresses)].sort(new Intl.Collator('en', { numeric: true }).compare);
+  const onlyLost = lost.filter((address) => !machines.includes(address));
   const rising = (ports: readonly number[]) => [...new Set(ports)].sort((one, other) => one - other);
   return {
-    machines: [...new Set(machines)].sort(new Intl.Collator('en', { numeric: true }).compare),
+    machines: sorted(machines),
     networks: normalized(networks),
     clientPorts: rising(clientPorts.filter((port) => !machinePorts.includes(port))),
     machinePorts: rising(machinePorts),
+    ...(onlyLost.length > 0 && { lost: sorted(onlyLost) }),
   };
 }

@@ -5,7 +5,13 @@ import type { Admission } from '../../cluster/firewall.js';
 
 const addresses = z.array(z.string().regex(/^[\da-f.:]+(\/\d+)?$/i));
 const ports = z.array(z.number());
-const admissionSchema = z.object({ machines: addresses, networks: addresses, clientPorts: ports, machinePorts: ports });
+const admissionSchema = z.object({
+  machines: addresses,
+  networks: addresses,
+  clientPorts: ports,
+  machinePorts: ports,
+  lost: addresses.optional(),
+});
 
 /**
  * The chain `ports` comes before Docker's, which rewrites the address of a published port. The chain `containers` stops
@@ -30,6 +36,7 @@ export function rulesText(given: Admission): string {
     ...chain('ports', [
       'type filter hook prerouting priority dstnat - 1',
       'ct direction reply accept',
+      ...(admission.lost ?? []).flatMap((address) => toPorts(admission.machinePorts, admit(address))),
       ...toPorts(admission.machinePorts, 'fib daddr type local goto machines'),
       ...toPorts(admission.clientPorts, 'fib daddr type local goto clients'),
     ]),

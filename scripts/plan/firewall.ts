@@ -2,7 +2,7 @@
 import { covers, everywhere, shownRanges, without, type Ranges } from '../../cluster/address-ranges.js';
 import type { Firewall } from '../../cluster/firewall.js';
 import { hookAddress } from '../../cluster/hooks.js';
-import { machineName } from '../../cluster/hosts.js';
+import { isLost, machineName } from '../../cluster/hosts.js';
 import { describeSessions, type Client } from '../catalog/open-sessions.js';
 import { list, listSome } from './format.js';
 import type { ReviewInput } from './situation.js';
@@ -96,9 +96,9 @@ export function firewallSentence({ changes, machines = [] }: ReviewInput): strin
     ...removed
       // a new machine may have the address of a lost one
       .filter(({ address }) => !added.some((machine) => machine.address === address))
-      .map(
-        (machine) =>
-          `Once its server has left, ${machineName(machine)} loses a machine's access${keeps(machine.address)}.`,
-      ),
+      .flatMap((machine) => [
+        `Once its server has left, ${machineName(machine)} loses a machine's access${keeps(machine.address)}.`,
+        ...(isLost(machine) ? ["Raft's port stays open to it, so that its server stops if it returns."] : []),
+      ]),
   ].join(' ');
 }

@@ -50,9 +50,9 @@ export function machineLines(view: ClusterView, paint: Paint): string[] {
     if (state !== 'active' && node === undefined) {
       // its server and volume are listed unless the machine does not answer
       const isDone = problem === undefined || view.members.length > 0;
-      return isDone
-        ? `${state}, and its server is no longer a member; after the deploy, delete its line from hosts`
-        : state;
+      // while a lost machine is listed, the status watches its address and the firewall lets its server learn to stop
+      const when = state === 'lost' ? 'once that machine is wiped or gone for good' : 'after the deploy';
+      return isDone ? `${state}, and its server is no longer a member; ${when}, delete its line from hosts` : state;
     }
     if (problem !== undefined) return paint.bad(state === 'lost' ? 'marked lost' : 'does not answer');
     if (node === undefined) return paint.notable('has no server yet');

@@ -326,6 +326,7 @@ describe('when the first machine dies with the primary', () => {
     const container = operator.project.container('primary');
     expect(await dead.docker('inspect', '--format', '{{.State.Running}}', container)).toBe('true');
     await wall('-D');
+    expect(await answeringPorts(dead, rig.host(2), Object.values(ports))).toEqual([ports.raftPort]);
     expect(await admittedWithin(20_000)).toBe(false);
     await expectHealthy();
     await dead.powerOff();

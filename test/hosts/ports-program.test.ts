@@ -144,6 +144,13 @@ describe('the rules', () => {
     );
   });
 
+  it("admit a lost machine only at Raft's port", async () => {
+    await setRules(root, 'shop', { ...shop, lost: [stranger] });
+    const dropped = [`${stranger} 10.0.0.1 5432`, `${stranger} 10.0.0.1 6432`, `${client} 10.0.0.1 7001`];
+    await expectAccess(neighbour, [`${stranger} 10.0.0.1 7001`], dropped);
+    expect(await readFirewall(root, 'shop')).toMatchObject({ isInForce: true, admission: { lost: [stranger] } });
+  });
+
   it("admit loopback, the answers to the machine's own connections, and Docker's bridges but no other", async () => {
     await expectAccess(machine, ['127.0.0.1 127.0.0.1 7001', '::1 ::1 5432', `10.0.0.1 ${stranger} 443 5432`]);
     await expectAccess(container, ['172.18.0.2 10.0.0.1 5432']);

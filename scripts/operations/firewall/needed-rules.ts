@@ -1,6 +1,6 @@
 /** Which rules the firewall of a machine needs for a cluster, as that is declared and as it runs now. Pure. */
 import { admissionOf, widened, type Admission } from '../../../cluster/firewall.js';
-import { isActive, machineIdOf, type Machine } from '../../../cluster/hosts.js';
+import { isActive, isLost, machineIdOf, type Machine } from '../../../cluster/hosts.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { containersOf, type ClusterObjects } from '../../access/docker.js';
 
@@ -12,7 +12,8 @@ export function hasContainers(prefix: string, objects: ClusterObjects, { id }: P
 }
 
 /**
- * The declared rules. They also admit the machines and cover the ports of containers that are still to be removed.
+ * The declared rules. They also admit the machines and cover the ports of containers that are still to be removed, and
+ * they let lost machines reach Raft's port.
  *
  * @returns undefined if no networks are named, or the machine has no part in the cluster
  */
@@ -27,6 +28,8 @@ export function neededRules(cluster: Declared, objects: ClusterObjects, machine:
     ...declared,
     machines: found.filter((one) => hasContainers(prefix, objects, one)).map(({ address }) => address),
     clientPorts: published.flatMap((endpoint) => endpoint?.port ?? []),
+    // the stored declaration, which `start` applies, has no lost machines
+    lost: found.filter(isLost).map(({ address }) => address),
   });
 }
 

@@ -132,8 +132,11 @@ export class Site {
     this.reader.edit(/hosts: .*\n/, printed('guide/disaster-recovery', 'Replace a dead machine', 'ts'));
     await this.reader.typeAndAgree(printed('guide/disaster-recovery', 'Replace a dead machine'));
     await this.expectWhole();
+    const dead = this.machine(1).address;
     for (const rules of await this.onEach(async (one) => one.run(`nft list table inet pgraft-${prefix}`)))
-      expect(rules.match(/[\d.]+/g)).not.toContain(this.machine(1).address);
+      expect(rules.split('\n').filter((rule) => rule.includes(` ${dead} `))).toEqual([
+        expect.stringContaining(`tcp dport 7001 ip saddr ${dead} accept`),
+      ]);
   }
 
   async logs(): Promise<string> {

@@ -144,6 +144,24 @@ describe('at the end of a deploy', () => {
     expect(machines.rules.get(3)).toBeUndefined();
   });
 
+  it.each(['version', undefined] as const)(
+    "machines that a recovery has given up still reach Raft's port, which stops their servers (hook: %s)",
+    async (hook) => {
+      const machines = new Machines({ 1: 'lost', 2: 'lost', 3: 'active' });
+      machines.servers = [3];
+      await machines.step(hook, viewOn({ 3: 'active' }));
+      expect(machines.rules.get(3)).toMatchObject({ machines: addresses(3), lost: addresses(1, 2) });
+    },
+  );
+
+  it('a machine that is no longer listed as lost loses that access', async () => {
+    const machines = new Machines(three);
+    const declared = admissionOf(machines.cluster);
+    machines.rules.set(1, declared && { ...declared, lost: addresses(4) });
+    await machines.step('version');
+    expect(machines.rules.get(1)).toEqual(declared);
+  });
+
   it('a pooler that is still there keeps its machine and its port behind the rules', async () => {
     const machines = new Machines(replaced);
     machines.servers = [1, 2, 4];

@@ -103,6 +103,12 @@ describe('the review of the setting firewall', () => {
     expect(sentence(4, 3)).toMatch(/\. Once its server has left, machine 4 \S+ loses a machine's access\.$/);
     expect(sentence(4, 3, ['192.0.2.0/24'])).toMatch(/but keeps a client's access\.$/);
   });
+
+  it('says what stays open to a lost machine', () => {
+    const shrink = inputOf({ firewall: office, nodes: 4 }, { firewall: office, nodes: 3 });
+    const { firewall } = review({ ...shrink, machines: machinesIn({ ...three, 4: 'lost' }) });
+    expect(firewall).toMatch(/machine 4 \S+ loses a machine's access\. Raft's port stays open to it/);
+  });
 });
 
 describe('the connected clients', () => {

@@ -72,6 +72,7 @@ describe('the status of machines', () => {
     const view = viewOn({ ...three, 4: 'lost' });
     expect(problemsOf(view)).toEqual([]);
     expect(statusPage(view)).toContain('Machine 4 : root@192.0.2.4, lost, and its server is no longer a member');
+    expect(statusPage(view)).toContain('once that machine is wiped or gone for good, delete its line from hosts');
   });
 
   it('names the machine in a docker command', () => {
