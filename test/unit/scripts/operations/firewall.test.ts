@@ -147,10 +147,10 @@ describe('at the end of a deploy', () => {
   it.each(['version', undefined] as const)(
     "machines that a recovery has given up still reach Raft's port, which stops their servers (hook: %s)",
     async (hook) => {
-      const machines = new Machines({ 1: 'lost', 2: 'lost', 3: 'active' });
-      machines.servers = [3];
-      await machines.step(hook, viewOn({ 3: 'active' }));
-      expect(machines.rules.get(3)).toMatchObject({ machines: addresses(3), lost: addresses(1, 2) });
+      const machines = new Machines({ 1: 'active', 2: 'lost', 3: 'lost' });
+      machines.servers = [1];
+      await machines.step(hook, viewOn({ 1: 'active' }, 1));
+      expect(machines.rules.get(1)).toMatchObject({ machines: addresses(1), lost: addresses(2, 3) });
     },
   );
 
