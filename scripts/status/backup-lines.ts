@@ -28,7 +28,7 @@ export function backupLines(view: ClusterView, backups: BackupsView): string[] {
   const ranges = restorableRanges(backups);
   const range = ranges.at(-1);
   return [
-    `Last backup: ${newest === undefined ? 'none' : `${ageText(view, newest.stop)}, ${sizeText(newest.size)}`} (${scheduleText(backups)})`,
+    `Last backup: ${newest === undefined ? 'none' : `${ageText(view, newest.stop)}, ${sizeText(newest.size)}`} (backups are ${scheduleText(backups)})`,
     ...(underWay === undefined ? [] : [`Being made: ${underWayText(underWay)}`]),
     range === undefined
       ? `Can be restored to: nothing${missingSince !== undefined ? ', because the archive is missing' : faults.length === 0 ? ' yet' : ''}`

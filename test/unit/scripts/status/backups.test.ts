@@ -113,7 +113,7 @@ describe('the status of backups', () => {
   it('has a block of its own where there are some', () => {
     expect(statusPage(healthyView(3))).not.toContain('Backups');
     const page = statusPage(viewOf({}));
-    expect(page).toContain('=== Backups ===\nLast backup: 1h ago, 1.0 GiB (made at 02:00 UTC)\n');
+    expect(page).toContain('=== Backups ===\nLast backup: 1h ago, 1.0 GiB (backups are made at 02:00 UTC)\n');
     expect(page).toContain('(3s ago)');
     expect(problemsOf(viewOf({}))).toEqual([]);
   });
