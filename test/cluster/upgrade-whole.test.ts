@@ -2,17 +2,10 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { programVersion } from '../../base/version.mjs';
-import {
-  buildOptionsOf,
-  companionContext,
-  companionTag,
-  imageContext,
-  imageTag,
-  patchArgumentsOf,
-} from '../../cluster/image-tag.js';
+import { buildOptionsOf, companionContext, companionTag, patchArgumentsOf } from '../../cluster/image-tag.js';
 import { logsOf } from '../support/docker-objects.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
-import { buildImage, buildOptions } from '../support/image.js';
+import { buildImage, ensureImageFor } from '../support/image.js';
 import { wholeProps } from '../support/lived-in/declaration.js';
 import { featureNames, patchDate, type Feature } from './walk/features.js';
 import { nothing, type Operation } from './walk/model.js';
@@ -37,7 +30,7 @@ const releases: readonly Release[] = [
 function buildPatchedImages({ app }: Team): void {
   const sources = join(app.directory, 'node_modules', 'pgraft-cluster');
   const settings = { packages: wholeProps().packages, patchDate };
-  buildImage(imageTag(sources, settings), () => [...buildOptions(settings), imageContext(sources)]);
+  ensureImageFor(settings, sources);
   const options = buildOptionsOf(patchArgumentsOf(settings));
   for (const companion of ['pooler', 'exporter'] as const)
     buildImage(companionTag(companion, sources, settings), () => [...options, companionContext(companion, sources)]);

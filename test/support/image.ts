@@ -46,8 +46,8 @@ export function ensureImage(): string {
 }
 
 /** As ensureImage(), for other settings. */
-export function ensureImageFor(settings: ImageSettings): string {
-  return buildImage(imageTag(root, settings), () => [...buildOptions(settings), imageContext(root)]);
+export function ensureImageFor(settings: ImageSettings, sources = root): string {
+  return buildImage(imageTag(sources, settings), () => [...buildOptions(settings), imageContext(sources)]);
 }
 
 /** As ensureImage(), for the pooler or the exporter. */
